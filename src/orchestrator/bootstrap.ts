@@ -2,6 +2,7 @@ import { createCa } from "../lib/pki/index.ts";
 import { type ClusterRow, generateSwarmId } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import { createDefaultNetworks, DEFAULT_SWARM_SPEC } from "./control/index.ts";
+import { omitStoreMetadata } from "./plan/index.ts";
 
 export const DEFAULT_ADDRESS_POOL = "10.0.0.0/8";
 
@@ -19,14 +20,21 @@ export type ClusterOptions = Partial<
 >;
 
 /**
- * Creates the cluster row and the default networks if the cluster does not exist yet. Rejects like
- * `context.write`.
+ * Creates the cluster row and the default networks if the cluster does not exist yet, and marks
+ * a swarm as restricted. Rejects like `context.write`.
  */
 export async function bootstrapSwarm(
   context: OrchestratorContext,
   options: ClusterOptions,
 ): Promise<void> {
-  if (context.view().cluster !== undefined) return;
+  const existing = context.view().cluster;
+  if (existing !== undefined) {
+    // A swarm of data format 2, or one that a cluster from files has become, lacks the mark.
+    if (options.restricted !== true || existing.restricted === true) return;
+    const put = { ...omitStoreMetadata(existing), restricted: true };
+    await context.write([{ table: "clusters", seen: existing.modifyIndex, put }], { atomic: true });
+    return;
+  }
   const { clock, random } = context.platform;
   const cluster = {
     id: generateSwarmId(random),

@@ -142,6 +142,11 @@ export interface ServerSettings extends QuotaSettings {
    * call servers.
    */
   readonly usesSwarmCertificates?: boolean;
+  /**
+   * Throws an error with code `permission-denied` while any machine can connect to this server, and
+   * so could pose as an administrator.
+   */
+  readonly checkMayRunWorkloads?: () => void;
   /** `journal.keep_values`. Defaults to true. */
   readonly journalValues?: boolean;
   /** `config_entries.bootstrap`: the entries that a new leader creates if they are missing. */

@@ -79,6 +79,8 @@ export interface TaskControllerOptions {
   waitForSlot?(signal: AbortSignal): Promise<void>;
   /** Resolves once no traffic for an earlier task can reach these addresses or a free port. */
   readonly admit?: ((addresses: readonly string[]) => Promise<void>) | undefined;
+  /** Throws if this node may neither start nor enter tasks. Running tasks are not affected. */
+  readonly checkMayRun?: (() => void) | undefined;
   /** Called on every status change. */
   onStatus(status: TaskStatus): void;
 }
@@ -281,6 +283,7 @@ export class TaskController {
   async #executeStep(kind: DriverStep, signal: AbortSignal): Promise<void> {
     const { driver, host, admit } = this.#options;
     const work = this.#work;
+    if (kind === "prepare" || kind === "start") this.#options.checkMayRun?.();
     switch (kind) {
       case "prepare":
         host?.assertRunning();

@@ -119,6 +119,7 @@ export interface TaskRunnerOptions {
   readonly isVolumeHidden?: ((localName: string) => boolean) | undefined;
   readonly onEngineTraits?: EngineMonitorOptions["onTraits"];
   readonly networkHooks?: Pick<TaskManagerOptions, "onPorts" | "admit">;
+  readonly checkMayRun?: TaskManagerOptions["checkMayRun"];
   /** Defaults to the probe for this machine. */
   readonly hostProbe?: HostProbe | undefined;
   /** Options for process tasks, or `undefined` to disable them. */
@@ -258,6 +259,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     inventory,
     deliveries,
     ...options.networkHooks,
+    checkMayRun: options.checkMayRun,
     drivers: [containers, processes].filter((driver) => driver !== undefined),
     getDriver,
     ...createTaskServices(scope, options, { taskFiles, containers, getDriver, removals }),
@@ -291,6 +293,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
         engine,
         clients,
         prefetch,
+        checkMayRun: options.checkMayRun,
         findContainer: find,
         findTarget: () => createStreamTarget(find(), targetOptions),
         logs: (logOptions, signal) => readLogs(find().task, logOptions, signal),

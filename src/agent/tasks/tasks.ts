@@ -43,7 +43,7 @@ import type { VolumeRemover } from "./volume-remover.ts";
 export interface TaskManagerOptions
   extends Pick<
     TaskControllerOptions,
-    "clock" | "logger" | "registrations" | "deliveries" | "admit"
+    "clock" | "logger" | "registrations" | "deliveries" | "admit" | "checkMayRun"
   > {
   readonly jobs: JobSupervisor;
   readonly port: TaskDispatcherClient;
@@ -404,6 +404,7 @@ export class TaskManager {
       deliveries,
       driver: this.#options.createLifecycle(work, waitForSlot),
       admit: this.#options.admit,
+      checkMayRun: this.#options.checkMayRun,
       waitForSlot,
       onStatus: ({ ports }) => {
         if (this.#hasAssignments && hasPorts(work) && ports.length > 0) this.#announcePorts();

@@ -28,6 +28,8 @@ export interface TransferRunnerOptions extends ActionContext {
   readonly jobs: JobSupervisor;
   readonly nodeName: string;
   readonly logger: Logger;
+  /** Throws if this node may not give access to its volumes. */
+  readonly checkMayRun?: () => void;
   /** Calls `Transfer.Sync`. */
   sync(reports: readonly TransferReport[], copies: readonly PendingCopy[]): Promise<TransferSync>;
   /** Tells the leader which volumes the node has. Must not reject. */
@@ -161,6 +163,7 @@ export class VolumeTransferRunner {
     const action = new TransferActionRunner(this.#options, job, signal, onProgress);
     while (!signal.aborted) {
       try {
+        if (job.action !== "discard") this.#options.checkMayRun?.();
         const warnings = (await action.run()).map(quote);
         const { lastWarning } = running.report;
         if (lastWarning !== undefined) warnings.splice(-1, 1, explain(lastWarning));

@@ -1,5 +1,3 @@
-import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
-import { isIP } from "node:net";
 import {
   type ConnectionOwner,
   getConnectionOwner,
@@ -9,33 +7,33 @@ import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { matchesAnySubnet, type Subnet } from "../../lib/util/net/subnet.ts";
 import { ANONYMOUS_SECRET } from "../../model/index.ts";
+import { isBrowser, type RequestOrigin, rejectUntrustedSite, type TrustedSites } from "./sites.ts";
 
 /**
  * The privilege level that a route requires of its caller. All levels reject requests from
  * untrusted web pages.
  */
 export type PrivilegeLevel =
-  /** Allows any caller except untrusted web pages. */
+  /**
+   * For the routes of applications, which only ACLs restrict. As in Consul, setting
+   * `Access-Control-Allow-Origin` to `*` allows requests from any web page.
+   */
+  | "application"
+  /** Like `application`, for routes that register health checks, which can be scripts. */
+  | "registration"
+  /** Allows any caller except untrusted web pages, whatever `Access-Control-Allow-Origin` is. */
   | "client"
   /**
-   * For routes that register health checks. As in Consul, setting `Access-Control-Allow-Origin` to
-   * `*` allows requests from any web page.
-   */
-  | "registration"
-  /**
-   * Requires the caller to be an administrator if the swarm has `--restrict-access` enabled. If
-   * default-deny ACLs are enabled, the ACL check replaces this requirement.
+   * For routes that run programs, reach into workloads, or reveal a credential with which the caller
+   * could. Requires an administrator, unless ACLs deny by default, in which case the token decides.
    */
   | "admin"
   /** Like `admin`, for routes that fall back to the agent's own token if the request has none. */
   | "engine"
-  /** Like `admin`, for routes that check no ACL token and therefore cannot rely on ACLs. */
-  | "bootstrap"
-  /**
-   * Like `admin`, but also enforced when the node is not in a swarm. Used for the routes that
-   * create or join a swarm.
-   */
-  | "enroll";
+  /** Like `admin` in a restricted cluster. Elsewhere only ACLs restrict it, as in Consul. */
+  | "operator"
+  /** Like `operator`, for routes that check no ACL token and therefore cannot rely on ACLs. */
+  | "bootstrap";
 
 export interface CallerAuthorizationPolicy extends TrustedSites {
   /** `http_config.allow_admin_from`. */
@@ -44,19 +42,11 @@ export interface CallerAuthorizationPolicy extends TrustedSites {
   readonly aclsDenyByDefault: boolean;
   /** `enable_script_checks`. */
   readonly runsScriptChecks: boolean;
-  /**
-   * Returns false if `--restrict-access` is known to be disabled, in which case the caller need not
-   * be identified.
-   */
-  mayBeRestricted(): boolean;
-  /** Resolves to true if the cluster has `--restrict-access` enabled. May query the leader. */
-  isRestricted(): Promise<boolean>;
+  /** Returns true in a swarm, and on a server of a cluster that has `--restrict-access`. */
+  isRestricted(): boolean;
   /** Resolves to true if a leader answers this agent. Waits out an election. */
   reachesLeader(): Promise<boolean>;
 }
-
-/** The parts of a request that identify its caller. */
-export type RequestOrigin = Pick<IncomingMessage, "headers" | "socket">;
 
 export interface CallerAuthorizationRequest {
   readonly request: RequestOrigin;
@@ -71,26 +61,58 @@ export interface CallerAuthorizationRequest {
  */
 export async function authorizeCaller(
   policy: CallerAuthorizationPolicy,
-  { request, privilege, token }: CallerAuthorizationRequest,
+  caller: CallerAuthorizationRequest,
 ): Promise<void> {
-  const aclsDecide = policy.aclsDenyByDefault && privilege !== "bootstrap";
-  // Skip the caller checks if the request has a token: an untrusted web page cannot know a valid
-  // token, and the route rejects invalid ones.
-  if (aclsDecide && token !== "" && token !== ANONYMOUS_SECRET) return;
-  if (privilege !== "registration" || policy.corsOrigin !== "*")
-    rejectUntrustedSite(policy, request);
-  if (
-    privilege === "client" ||
-    privilege === "registration" ||
-    (aclsDecide && privilege !== "engine")
-  )
-    return;
-  const reason = await findRejection(policy, request, { always: privilege === "enroll" });
+  authorizeSite(policy, caller);
+  if (!needsAdministrator(policy, caller)) return;
+  const reason = await findRejection(policy, caller.request);
   if (reason !== undefined)
     throw new KvorumError(
       "permission-denied",
-      `Permission denied: only root and the agent's user may administer a swarm. ${reason}`,
+      `Permission denied: only root and the agent's user may administer this cluster. ${reason}`,
     );
+}
+
+/** The part of `authorizeCaller` that rejects web pages. It is all that `application` needs. */
+export function authorizeSite(
+  policy: CallerAuthorizationPolicy,
+  caller: CallerAuthorizationRequest,
+): void {
+  const { request, privilege } = caller;
+  // An untrusted web page cannot know a valid token, and the route rejects invalid ones.
+  if (doesTokenDecide(policy, caller)) return;
+  const followsCors = privilege === "application" || privilege === "registration";
+  if (!followsCors || policy.corsOrigin !== "*") rejectUntrustedSite(policy, request);
+}
+
+function doesTokenDecide(
+  { aclsDenyByDefault }: CallerAuthorizationPolicy,
+  { privilege, token }: CallerAuthorizationRequest,
+): boolean {
+  const hasToken = token !== "" && token !== ANONYMOUS_SECRET;
+  return aclsDenyByDefault && hasToken && privilege !== "bootstrap";
+}
+
+function needsAdministrator(
+  policy: CallerAuthorizationPolicy,
+  caller: CallerAuthorizationRequest,
+): boolean {
+  switch (caller.privilege) {
+    case "application":
+    case "registration":
+    case "client":
+      return false;
+    case "admin":
+      return !policy.aclsDenyByDefault;
+    case "engine":
+      return !doesTokenDecide(policy, caller);
+    case "operator":
+      return !policy.aclsDenyByDefault && policy.isRestricted();
+    case "bootstrap":
+      return policy.isRestricted();
+    default:
+      return assertNever(caller.privilege);
+  }
 }
 
 /**
@@ -101,10 +123,7 @@ export async function isAdministrator(
   policy: CallerAuthorizationPolicy,
   request: RequestOrigin,
 ): Promise<boolean> {
-  return (
-    policy.aclsDenyByDefault ||
-    (await findRejection(policy, request, { always: false })) === undefined
-  );
+  return policy.aclsDenyByDefault || (await findRejection(policy, request)) === undefined;
 }
 
 /** Headers by which a proxy says that it acts for another client. */
@@ -133,32 +152,16 @@ export async function authorizeRecovery(
   if (await policy.reachesLeader()) throw aclError;
 }
 
-function rejectUntrustedSite(sites: TrustedSites, { headers, socket }: RequestOrigin): void {
-  const site = findUntrustedSite({ headers, isTls: "encrypted" in socket }, sites);
-  if (site === undefined) return;
-  const remedy = "If you trust that site, add its host name to http_config.allowed_hosts";
-  throw new KvorumError(
-    "permission-denied",
-    `Permission denied: web pages of ${site} may not use this endpoint. ${remedy}`,
-  );
-}
-
-/**
- * Returns the reason for denying administrative access, or `undefined` if the caller is an
- * administrator or the cluster does not require one.
- */
+/** Returns the reason for denying administrative access, or `undefined` for an administrator. */
 async function findRejection(
   policy: CallerAuthorizationPolicy,
   { socket }: RequestOrigin,
-  { always }: { readonly always: boolean },
 ): Promise<string | undefined> {
-  if (!always && !policy.mayBeRestricted()) return undefined;
   const { remoteAddress = "" } = socket;
   const owner = await getConnectionOwner(socket);
   const isListed =
     owner.kind !== "health-check" && matchesAnySubnet(policy.adminNetworks, remoteAddress);
-  const reason = isListed ? undefined : describeUnprivileged(owner, remoteAddress);
-  return reason !== undefined && (always || (await policy.isRestricted())) ? reason : undefined;
+  return isListed ? undefined : describeUnprivileged(owner, remoteAddress);
 }
 
 function describeUnprivileged(owner: ConnectionOwner, address: string): string | undefined {
@@ -179,102 +182,4 @@ function describeUnprivileged(owner: ConnectionOwner, address: string): string |
     default:
       return assertNever(owner);
   }
-}
-
-/** The websites that are allowed to call privileged routes from a browser. */
-interface TrustedSites {
-  /** Names of this agent, in lower case. `*.example` matches all subdomains. */
-  readonly ownNames: readonly string[];
-  /**
-   * Host names from `http_config.allowed_hosts`, in the same format as `ownNames`. `*` matches
-   * every name.
-   */
-  readonly allowedHosts: readonly string[];
-  /** The configured `Access-Control-Allow-Origin` response header, or empty. */
-  readonly corsOrigin: string;
-}
-
-interface BrowserRequest {
-  readonly headers: IncomingHttpHeaders;
-  readonly isTls: boolean;
-}
-
-/**
- * Returns the untrusted site on whose behalf a browser sent the request, or `undefined` if the
- * request comes from a trusted page or from a client that is not a browser.
- *
- * After DNS rebinding a page is same-origin with the agent and can set most headers, including
- * `X-Forwarded-*`. It cannot set `Host`, `Origin` or `Sec-Fetch-*`, and it cannot use HTTPS,
- * because the certificate of the agent or its proxy does not match the page's name.
- */
-function findUntrustedSite(
-  { headers, isTls }: BrowserRequest,
-  sites: TrustedSites,
-): string | undefined {
-  if (sites.allowedHosts.includes("*")) return undefined;
-  const { origin = "", host = "" } = headers;
-  if (origin !== "") return isTrustedOrigin(origin, headers, sites) ? undefined : origin;
-
-  // Browsers omit Origin from same-origin GET requests and from navigations.
-  const fetchSite = headers["sec-fetch-site"];
-  if (fetchSite === "cross-site" || fetchSite === "same-site") return "another site";
-  if (!isBrowser(headers)) return undefined;
-  const isHttps =
-    isTls || /\bhttps\b/i.test(`${headers["x-forwarded-proto"]} ${headers["forwarded"]}`);
-  if (isHttps && fetchSite !== undefined) return undefined;
-  const name = parseUrl(`http://${host}`)?.hostname ?? "";
-  return isOwnName(name, sites) || matchesAny(name, sites.allowedHosts) ? undefined : host;
-}
-
-function isTrustedOrigin(
-  origin: string,
-  headers: IncomingHttpHeaders,
-  sites: TrustedSites,
-): boolean {
-  const page = parseUrl(origin);
-  if (page === undefined) return false;
-  if (origin === sites.corsOrigin || matchesAny(page.hostname, sites.allowedHosts)) return true;
-  // Also accept `X-Forwarded-Host`, because a reverse proxy may have replaced the `Host` header.
-  const hosts = [headers.host, headers["x-forwarded-host"]].map(
-    (host) => parseUrl(`${page.protocol}//${host ?? ""}`)?.host,
-  );
-  const isSameOrigin = headers["sec-fetch-site"] === "same-origin" || hosts.includes(page.host);
-  return isSameOrigin && (page.protocol === "https:" || isOwnName(page.hostname, sites));
-}
-
-/**
- * Reports whether a request comes from a browser. `Accept-Language` is the most reliable sign:
- * browsers omit `Sec-Fetch-*` over plain HTTP and a page can replace `User-Agent`, but a page
- * cannot remove `Accept-Language`.
- *
- * Two clients only resemble browsers. Node's `fetch` sends `Accept-Language` together with
- * `Sec-Fetch-Mode`, and PowerShell sends a browser-like `User-Agent`.
- */
-function isBrowser(headers: IncomingHttpHeaders): boolean {
-  if (headers["sec-fetch-site"] !== undefined || headers.referer !== undefined) return true;
-  if (headers["accept-language"] !== undefined && headers["sec-fetch-mode"] === undefined)
-    return true;
-  return /^Mozilla\/(?!.*PowerShell)/.test(headers["user-agent"] ?? "");
-}
-
-/**
- * Returns whether a host name refers to this agent. IP addresses and `localhost` always qualify,
- * because they are immune to DNS rebinding.
- */
-function isOwnName(name: string, { ownNames }: TrustedSites): boolean {
-  return (
-    isIP(name.replace(/^\[|\]$/g, "")) !== 0 ||
-    matchesAny(name, ["localhost", "*.localhost", ...ownNames])
-  );
-}
-
-function matchesAny(hostname: string, patterns: readonly string[]): boolean {
-  const name = hostname.replace(/\.$/, "");
-  return patterns.some((pattern) =>
-    pattern.startsWith("*.") ? name.endsWith(pattern.slice(1)) : name === pattern,
-  );
-}
-
-function parseUrl(text: string): URL | undefined {
-  return URL.canParse(text) ? new URL(text) : undefined;
 }

@@ -1,9 +1,10 @@
 export {
   authorizeCaller,
   authorizeRecovery,
+  authorizeSite,
   type CallerAuthorizationPolicy,
   isAdministrator,
   type PrivilegeLevel,
-  type RequestOrigin,
 } from "./authorize.ts";
+export { BROWSER_HEADERS, type RequestOrigin } from "./sites.ts";
 export { watchStreamAccess } from "./stream-access.ts";

@@ -4,7 +4,12 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { ALLOW_ALL, type Authorizer, createAuthorizer } from "../../model/acl/index.ts";
 import { ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
-import { authorizeCaller, isAdministrator, type PrivilegeLevel } from "../callers/index.ts";
+import {
+  authorizeCaller,
+  authorizeSite,
+  isAdministrator,
+  type PrivilegeLevel,
+} from "../callers/index.ts";
 import { withAclEnforcement } from "./agent-acl.ts";
 import { createBadRequestError } from "./errors.ts";
 import { logIgnoredParameters } from "./ignored-parameters.ts";
@@ -59,9 +64,12 @@ export function handleRoute(
   markActivity("route", route.path);
   checkQueryOptions(route, call, context);
   const privilege = getRequiredPrivilege(route, call);
-  return privilege === undefined
-    ? handleWithAcls(route, call, context)
-    : handlePrivileged(route, call, context, privilege);
+  if (privilege !== "application") return handlePrivileged(route, call, context, privilege);
+  const { callers } = context;
+  const request = call.source.mayComeFromBrowser ? call.source.origin : undefined;
+  if (callers !== undefined && request !== undefined)
+    authorizeSite(callers, { request, privilege, token: call.token });
+  return handleWithAcls(route, call, context);
 }
 
 const WITHOUT_HOST_RULE = createAuthorizer([{ named: [], global: { host: "deny" } }], "allow");

@@ -41,6 +41,7 @@ export function createRouteCaller(
         url,
         remoteAddress: undefined,
         remotePort: undefined,
+        mayComeFromBrowser: false,
         header: (name) => (name === "x-consul-token" ? token : (headers[name] ?? "")),
         onGone: (cancel) => onAbort(signal, cancel),
         sendContinue: () => undefined,

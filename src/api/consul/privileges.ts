@@ -3,10 +3,11 @@ import type { PrivilegeLevel } from "../callers/index.ts";
 import type { HttpApiRequest } from "./request.ts";
 import type { Route } from "./route.ts";
 
-/** Returns the privilege that a call requires, or `undefined` if only ACLs restrict it. */
-type Classifier = (call: HttpApiRequest) => PrivilegeLevel | undefined;
+/** Returns the privilege that a call requires. */
+type Classifier = (call: HttpApiRequest) => PrivilegeLevel;
 
-const open: Classifier = () => undefined;
+const open: Classifier = () => "application";
+const operator: Classifier = () => "operator";
 const admin: Classifier = () => "admin";
 
 /**
@@ -18,10 +19,11 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
   // programs.
   [/^PUT \/v1\/agent\/(service|check)\/register$/, () => "registration"],
   [/ \/v1\/engine\//, classifyEngineCall],
-  [/ \/v1\/event\/fire\//, ({ name }) => (name === REMOTE_EXEC_EVENT ? "admin" : undefined)],
+  [/ \/v1\/event\/fire\//, ({ name }) => (name === REMOTE_EXEC_EVENT ? "admin" : "application")],
   [
     / \/v1\/internal\/ui\/list\//,
-    ({ name }) => (["services", "instances", "nodes", "keys"].includes(name) ? undefined : "admin"),
+    ({ name }) =>
+      ["services", "instances", "nodes", "keys"].includes(name) ? "application" : "admin",
   ],
   [/ \/v1\/acl\/bootstrap$/, () => "bootstrap"],
 
@@ -47,15 +49,19 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
     / \/v1\/(agent\/connect|connect|config|discovery-chain|internal\/federation-states?)(\/|$)/,
     open,
   ],
+
+  // The gossip key admits its holder as a peer, which can then run programs.
+  [/ \/v1\/operator\/keyring$/, admin],
+  // Routes that manage the store. The servers refuse a snapshot with workloads to other callers.
+  [/ \/v1\/(acl|operator|snapshot|kv-history|notify)(\/|$)| \/debug\//, operator],
+  [/ \/v1\/agent\/(monitor|reload|join|force-leave|leave|token|watchers)(\/|$)/, operator],
+  [/ \/v1\/backup\/directory(\/|$)/, operator],
 ];
 
 const classifiers = new WeakMap<Route, Classifier>();
 
-/** Returns the privilege that a call needs, or `undefined` if it needs none. */
-export function getRequiredPrivilege(
-  route: Route,
-  call: HttpApiRequest,
-): PrivilegeLevel | undefined {
+/** Returns the privilege that a call needs. */
+export function getRequiredPrivilege(route: Route, call: HttpApiRequest): PrivilegeLevel {
   let classify = classifiers.get(route);
   if (classify === undefined) {
     classify =
@@ -70,16 +76,13 @@ export function getEngineApiPath({ source }: HttpApiRequest): string {
   return `/${source.url.replace(/\?.*$/s, "").split("/").slice(3).join("/")}`;
 }
 
-function classifyEngineCall(call: HttpApiRequest): PrivilegeLevel | undefined {
+function classifyEngineCall(call: HttpApiRequest): PrivilegeLevel {
   switch (`${call.method} ${getEngineApiPath(call)}`) {
     case "GET /info":
-      return undefined;
+      return "application";
     case "POST /swarm/unlock":
       // No administrator privilege is needed, because the unlock key authorizes the request.
       return "client";
-    case "POST /swarm/init":
-    case "POST /swarm/join":
-      return "enroll";
     default:
       return "admin";
   }

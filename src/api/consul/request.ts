@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { onClientGone, setKeptAlive } from "../../lib/platform/index.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
-import type { RequestOrigin } from "../callers/index.ts";
+import { BROWSER_HEADERS, type RequestOrigin } from "../callers/index.ts";
 import { keepOpenAfterServerClose } from "./connections/open-connections.ts";
 import type { QueryParams } from "./query.ts";
 
@@ -17,6 +17,8 @@ export interface RequestTransportInfo {
   readonly remotePort: number | undefined;
   /** Identifies the caller. Privileged routes reject the call if this is missing. */
   readonly origin?: RequestOrigin | undefined;
+  /** If false, the request has none of the `BROWSER_HEADERS`, and `origin` need not be built. */
+  readonly mayComeFromBrowser: boolean;
   /** The progress of the upload. Missing if the request arrived in one piece. */
   readonly request?: Pick<IncomingMessage, "complete" | "errored"> | undefined;
   readonly response?: ServerResponse | undefined;
@@ -113,6 +115,10 @@ export class NodeHttpTransportInfo implements RequestTransportInfo {
   constructor(request: IncomingMessage, response: ServerResponse) {
     this.#request = request;
     this.#response = response;
+  }
+
+  get mayComeFromBrowser(): boolean {
+    return BROWSER_HEADERS.some((name) => name in this.#request.headers);
   }
 
   get origin(): RequestOrigin {

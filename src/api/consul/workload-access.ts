@@ -7,7 +7,7 @@ import type { RouteContext } from "./route.ts";
 /**
  * Calls `read`, and includes orchestrator objects only if the caller is an administrator. If this
  * agent or a server denies access, the read runs without orchestrator objects. For example, servers
- * deny access to workers when `--restrict-access` is enabled.
+ * deny access to the workers of a swarm.
  */
 export async function withWorkloadAccess<T>(
   { source: { origin }, token }: HttpApiRequest,

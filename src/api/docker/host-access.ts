@@ -19,13 +19,11 @@ export const TOKEN_HEADER = "x-consul-token";
 const CONTAINER_ACCESS_PATHS = /\/containers\/.+\/(archive|export|attach\/ws)$/;
 
 /** Privileges required by specific routes. All other routes require the `engine` privilege. */
-const PRIVILEGES: ReadonlyMap<string, readonly PrivilegeLevel[]> = new Map([
-  ["GET /_ping", ["client"]],
-  ["HEAD /_ping", ["client"]],
-  ["GET /version", ["client"]],
-  ["POST /swarm/unlock", ["client"]],
-  ["POST /swarm/init", ["engine", "enroll"]],
-  ["POST /swarm/join", ["engine", "enroll"]],
+const PRIVILEGES: ReadonlyMap<string, PrivilegeLevel> = new Map([
+  ["GET /_ping", "client"],
+  ["HEAD /_ping", "client"],
+  ["GET /version", "client"],
+  ["POST /swarm/unlock", "client"],
 ]);
 
 /** Returns a context that uses the request's token, if it has one, for cluster calls. */
@@ -50,8 +48,8 @@ export async function authorizeEngineCaller(
   if (port.callers === undefined) return;
   const route = `${request.method} ${parseEngineRequestTarget(request.url ?? "/").path}`;
   const token = String(request.headers[TOKEN_HEADER] ?? "");
-  for (const privilege of PRIVILEGES.get(route) ?? ["engine"])
-    await authorizeCaller(port.callers(), { request, token, privilege });
+  const privilege = PRIVILEGES.get(route) ?? "engine";
+  await authorizeCaller(port.callers(), { request, token, privilege });
 }
 
 /**

@@ -226,7 +226,7 @@ export const swarmUpdateCommand: DockerCommand = {
     {
       name: "restrict-access",
       kind: "bool",
-      help: "Let only root and the agent's user on a manager administer the swarm (true|false)",
+      help: "Let only root and the agent's user on a server administer a cluster from files, as in a swarm (true|false)",
     },
   ],
   async execute(call) {
@@ -239,7 +239,10 @@ export const swarmUpdateCommand: DockerCommand = {
       const warnings = await update(call, swarm, { ...spec, ...fields }, {});
       for (const warning of warnings) terminal.error(warning);
       try {
-        if (flags.has("restrict-access")) await restrictAccess(call, flags.bool("restrict-access"));
+        if (flags.has("restrict-access")) {
+          const enabled = String(flags.bool("restrict-access"));
+          await api.request("POST", "/swarm/restrict", { query: { enabled } });
+        }
         terminal.print("Swarm updated.");
       } finally {
         if (turnsAutolockOn) await printUnlockKey(call);
@@ -400,17 +403,6 @@ function withSettings(spec: Partial<SwarmSpec>, flags: FlagSet): Partial<SwarmSp
     (all, [path, value]) => (value === undefined ? all : setValueAtPath(all, path, value)),
     labelled,
   );
-}
-
-async function restrictAccess({ api }: DockerCommandContext, enabled: boolean): Promise<void> {
-  try {
-    await api.request("POST", "/swarm/restrict", { query: { enabled: String(enabled) } });
-  } catch (error) {
-    if (!(error instanceof EngineResponseError) || error.status !== 404) throw error;
-    throw new BadRequestError(
-      "The leader does not support --restrict-access: upgrade all managers first",
-    );
-  }
 }
 
 /** Updates the swarm and returns the response's warnings. */

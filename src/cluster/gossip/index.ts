@@ -7,7 +7,12 @@ export {
   WAN_TIMING,
 } from "./core/index.ts";
 export { splitJoinAddress } from "./join.ts";
-export { loadInitialGossipKeys, readKeyringFile } from "./keyring.ts";
+export {
+  type GossipKeySource,
+  loadInitialGossipKeys,
+  readGossipKeys,
+  readKeyringFile,
+} from "./keyring.ts";
 export { DEFAULT_MAX_EVENT_BYTES } from "./limits.ts";
 export { toSerfStatusCode } from "./members.ts";
 export { getFreeTagBytes } from "./meta.ts";

@@ -83,18 +83,20 @@ export class Keyring {
       default:
         assertNever(change);
     }
-    return this.#write();
+    return this.#commit();
   }
 
   /** See `GossipService.replaceOwnKeys`. */
   async replace(keys: readonly string[]): Promise<void> {
     if (!this.encrypted || keys.length === 0) return;
     this.#keys = keys.map(decodeGossipKey);
-    const failure = await this.#write();
+    const failure = await this.#commit();
     if (failure !== undefined) throw new KvorumError("disk", failure);
   }
 
-  async #write(): Promise<string | undefined> {
+  /** Announces and persists the changed keys. Returns an error message if the write fails. */
+  async #commit(): Promise<string | undefined> {
+    this.#settings?.onChange?.(this.#keys);
     const file = this.#settings?.file;
     if (file === undefined) return undefined;
     const content = Buffer.from(`${JSON.stringify(this.list, undefined, 2)}\n`);
@@ -147,22 +149,34 @@ export async function readKeyringFile(
   }
 }
 
-/**
- * Loads the gossip keys from the keyring file. If the file does not exist, creates it from the key
- * in the `encrypt` setting. Returns `undefined` if encryption is off.
- */
+export interface GossipKeySource {
+  /** The keyring file, if the keys are persisted. */
+  readonly path?: string | undefined;
+  /** The `encrypt` setting, which applies until the file exists. */
+  readonly encrypt?: string | undefined;
+}
+
+/** Returns the gossip keys, primary first, or `undefined` if encryption is off. */
+export async function readGossipKeys(
+  files: FileSystem,
+  { path, encrypt }: GossipKeySource,
+): Promise<readonly Uint8Array[] | undefined> {
+  const stored = path === undefined ? undefined : await readKeyringFile(files, path);
+  return stored ?? (encrypt ? [decodeGossipKey(encrypt)] : undefined);
+}
+
+/** Like `readGossipKeys`, and creates the keyring file if it does not exist. */
 export async function loadInitialGossipKeys(
   files: FileSystem,
-  options: { readonly path?: string | undefined; readonly encrypt?: string | undefined },
+  source: GossipKeySource,
 ): Promise<readonly Uint8Array[] | undefined> {
-  const { path, encrypt } = options;
-  const stored = path === undefined ? undefined : await readKeyringFile(files, path);
-  if (stored !== undefined || encrypt === undefined || encrypt === "") return stored;
-  const key = decodeGossipKey(encrypt);
-  if (path === undefined) return [key];
+  const { path, encrypt } = source;
+  const keys = await readGossipKeys(files, source);
+  if (keys === undefined || path === undefined || (await files.read(path)) !== undefined)
+    return keys;
   await files.makeDirectory(dirname(path), { private: true });
   await files.replace(path, Buffer.from(`${JSON.stringify([encrypt])}\n`));
-  return [key];
+  return keys;
 }
 
 /** Decodes a base64 key. Throws an error with code `bad-request` if it is invalid. */

@@ -42,6 +42,7 @@ export async function startGossip(
       log: rateLog,
       compress: settings.compress ?? true,
       streamTimeoutMs: settings.timing.streamTimeoutMs,
+      findSourceRefusal: settings.findSourceRefusal,
     },
     {
       onDatagram: (from, messages) => pool?.onDatagram(from, messages),

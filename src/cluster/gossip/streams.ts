@@ -6,6 +6,7 @@ import type { Keyring } from "./keyring.ts";
 import { MAX_INBOUND_STREAM_BUFFER_BYTES, MAX_INBOUND_STREAMS } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-limited-log.ts";
+import type { GossipSettings } from "./types.ts";
 import { encodeStream, StreamReader, StreamRejectedError } from "./wire/envelope.ts";
 import { WireError } from "./wire/error.ts";
 
@@ -17,6 +18,7 @@ export interface GossipTransportDeps {
   readonly log: GossipRateLimitedLog;
   readonly compress: boolean;
   readonly streamTimeoutMs: number;
+  readonly findSourceRefusal?: GossipSettings["findSourceRefusal"];
 }
 
 const NO_BYTES = new Uint8Array();

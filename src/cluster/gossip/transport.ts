@@ -58,7 +58,12 @@ export class GossipTransport implements AsyncDisposable {
     const server = new StreamServer(deps, (message) => handlers.onStream(message));
     const { host, port } = parseAddress(bind);
     for (let tries = 1; ; tries++) {
-      const listener = await network.listen(bind, (connection) => server.accept(connection));
+      const listener = await network.listen(bind, (connection) => {
+        if (admitSource(parseAddress(connection.remote).host, deps))
+          return server.accept(connection);
+        connection.destroy();
+        return { onData: () => undefined, onClose: () => undefined };
+      });
       const bound = port === 0 ? parseAddress(listener.address).port : port;
       try {
         const socket = await network.bindDatagrams(formatAddress(host, bound), {
@@ -115,6 +120,13 @@ export class GossipTransport implements AsyncDisposable {
   }
 }
 
+/** Reports whether messages from an IP address are accepted, and logs a refusal. */
+function admitSource(ip: string, { findSourceRefusal, log }: GossipTransportDeps): boolean {
+  const error = findSourceRefusal?.(ip);
+  if (error !== undefined) log.warn("source", "Refused a gossip message", { from: ip, error });
+  return error === undefined;
+}
+
 function receive(
   bytes: Buffer,
   from: { readonly host: string; readonly port: number },
@@ -122,7 +134,7 @@ function receive(
   handlers: TransportHandlers,
 ): void {
   const ip = parseUnmappedIp(from.host);
-  if (ip === undefined) return;
+  if (ip === undefined || !admitSource(from.host, deps)) return;
   deps.metrics.udpReceived.add(bytes.length);
   const messages = decodeDatagram(bytes, deps.keyring.decryption, (error) => {
     deps.metrics.badMessages.add(1);

@@ -86,6 +86,8 @@ export interface EncryptionSettings {
   readonly verifyIncoming?: boolean;
   /** Encrypt outgoing messages (`encrypt_verify_outgoing`). Defaults to true. */
   readonly verifyOutgoing?: boolean;
+  /** Called with the keys, primary first, as soon as they have changed. */
+  readonly onChange?: (keys: readonly Uint8Array[]) => void;
 }
 
 export interface GossipSettings {
@@ -105,6 +107,8 @@ export interface GossipSettings {
   /** Compress streams, and datagrams if that makes them smaller. Defaults to true. */
   readonly compress?: boolean;
   readonly guard?: MergeGuard | undefined;
+  /** Returns why the messages from an IP address are dropped, or `undefined` to accept them. */
+  readonly findSourceRefusal?: ((ip: string) => string | undefined) | undefined;
   /** Path of the Serf snapshot used for automatic rejoin. If unset, no state is saved. */
   readonly snapshotFile?: string | undefined;
   /** Rejoin even after a graceful leave (`rejoin_after_leave`). */

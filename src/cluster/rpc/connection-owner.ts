@@ -4,7 +4,7 @@ import type { RpcBackend } from "../../model/index.ts";
 import type { DeadlineScheduler } from "./deadlines.ts";
 import type { ConnectionPurpose, HelloMessage } from "./hello.ts";
 import type { RpcMetrics } from "./metrics.ts";
-import type { RpcTlsConfig } from "./security.ts";
+import type { RpcAdmission, RpcTlsConfig } from "./security.ts";
 
 /** The target of an outgoing connection. */
 export interface DialTarget {
@@ -36,6 +36,7 @@ export interface RpcConnectionOwner<L> {
   closed(link: L, error: Error | undefined): void;
   /** The current TLS settings. */
   readonly security: RpcTlsConfig;
+  readonly admission: RpcAdmission | undefined;
   /** Called when TLS negotiation fails. The connection is being closed. */
   insecure(remote: string, reason: string): void;
   /**

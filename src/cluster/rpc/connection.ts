@@ -3,6 +3,8 @@ import {
   type ConnectionHandlers,
   getListBudget,
   type LinkQuality,
+  PskContext,
+  type TlsHandshaker,
   type TlsPeer,
 } from "../../lib/platform/index.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
@@ -33,7 +35,12 @@ import * as limits from "./limits.ts";
 import { type CallOptions, getOverloadReason, OutgoingCalls } from "./outgoing-calls.ts";
 import { ConnectionLostError } from "./remote-error.ts";
 import { ReplyReader, readReplyHeader } from "./replies.ts";
-import { getServerCertificateName, TLS_REQUIRED_MESSAGE, verifyServerPeer } from "./security.ts";
+import {
+  getServerCertificateName,
+  PSK_SERVER_NAME,
+  TLS_REQUIRED_MESSAGE,
+  verifyServerPeer,
+} from "./security.ts";
 import { RpcSendQueue } from "./send-queue.ts";
 import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
 
@@ -42,6 +49,10 @@ import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
  * length, whose first byte is 0.
  */
 const TLS_HANDSHAKE = 0x16;
+
+const NO_CERTIFICATE = "this agent has no certificate (cert_file, key_file)";
+const NO_KEY = "the peer has a gossip key, but this agent has none (encrypt)";
+const KEY_ADVICE = "Both agents need the same gossip key (encrypt)";
 
 /**
  * A connection between two servers, or between a client and a server. After the handshake, it
@@ -71,6 +82,7 @@ export class RpcConnection {
   #logVersion = 0;
   #receivedData = false;
   #securing = false;
+  #usesKey = false;
   #peer: TlsPeer | undefined;
   #restriction: string | undefined;
   #lastReceivedAt: number;
@@ -116,9 +128,7 @@ export class RpcConnection {
     this.#watch = host.deadlines.add(host.helloTimeoutMs, () =>
       this.fail(new KvorumError("unavailable", "Handshake timed out")),
     );
-    if (dialed === undefined) return;
-    if (host.security.verifyOutgoing) this.#startClientTls(dialed);
-    else this.#outbox.urgent(FRAME_KIND.hello, encodeHello(host.self(dialed.purpose)));
+    if (dialed !== undefined) this.#startHandshake(dialed);
   }
 
   readonly handlers: ConnectionHandlers = {
@@ -254,36 +264,49 @@ export class RpcConnection {
       : new KvorumError("unavailable", `${reason}: ${this.remote}`);
   }
 
-  /** Starts TLS, and sends the hello only after the server's certificate has been verified. */
-  #startClientTls(dialed: DialTarget): void {
-    const { security } = this.#host;
-    this.#secure(undefined, getServerCertificateName(security, dialed.datacenter), (peer) => {
+  /** Sends the hello, but only after the server has proved its certificate or key, if it must. */
+  #startHandshake(dialed: DialTarget): void {
+    const { security, admission } = this.#host;
+    const sendHello = (): void =>
+      this.#outbox.urgent(FRAME_KIND.hello, encodeHello(this.#host.self(dialed.purpose)));
+    if (!security.verifyOutgoing) {
+      const key = admission?.selectKey(dialed);
+      if (key === undefined) sendHello();
+      else this.#secure(key, { first: undefined, serverName: PSK_SERVER_NAME }, sendHello);
+      return;
+    }
+    const serverName = getServerCertificateName(security, dialed.datacenter);
+    if (security.context === undefined) throw createTlsError(NO_CERTIFICATE);
+    this.#secure(security.context, { first: undefined, serverName }, (peer) => {
       const problem = verifyServerPeer(security, peer, dialed.datacenter);
-      if (problem === undefined) {
-        this.#outbox.urgent(FRAME_KIND.hello, encodeHello(this.#host.self(dialed.purpose)));
-        return;
-      }
+      if (problem === undefined) return sendHello();
       this.#host.insecure(this.remote, problem);
       this.#rejectPeer(problem);
     });
   }
 
-  #secure(first: Buffer | undefined, name: string, onSecure: (peer: TlsPeer) => void): void {
-    const { context } = this.#host.security;
-    if (
-      context === undefined ||
-      this.#connection.secure === undefined ||
-      (first !== undefined && !context.canAccept)
-    )
-      throw new KvorumError(
-        "unavailable",
-        "Cannot speak TLS: this agent has no certificate (cert_file, key_file)",
-      );
+  /** Answers a peer's TLS handshake, which `first` begins. */
+  #acceptTls(first: Buffer): void {
+    const { security, admission } = this.#host;
+    const offersKey = first.includes(PSK_SERVER_NAME);
+    const certificates = security.context?.canAccept === true ? security.context : undefined;
+    const context = offersKey ? admission?.getAcceptedKeys() : certificates;
+    if (context === undefined) throw createTlsError(offersKey ? NO_KEY : NO_CERTIFICATE);
+    this.#secure(context, { first, serverName: "" }, () => undefined);
+  }
+
+  #secure(
+    context: TlsHandshaker,
+    { first, serverName }: { readonly first: Buffer | undefined; readonly serverName: string },
+    onSecure: (peer: TlsPeer) => void,
+  ): void {
+    if (this.#connection.secure === undefined) throw createTlsError(NO_CERTIFICATE);
+    this.#usesKey = context instanceof PskContext;
     this.#securing = true;
     this.#connection.secure({
       context,
       first,
-      serverName: name,
+      serverName,
       onSecure: (peer) => {
         this.#securing = false;
         this.#peer = peer;
@@ -304,7 +327,7 @@ export class RpcConnection {
     this.#lastReceivedAt = this.#host.clock.now();
     try {
       if (!this.#receivedData && this.#peer === undefined && bytes[0] === TLS_HANDSHAKE) {
-        this.#secure(bytes, "", () => undefined);
+        this.#acceptTls(bytes);
         return;
       }
       if (!this.#receivedData) rejectConsulProtocol(bytes);
@@ -433,8 +456,16 @@ export class RpcConnection {
     const reason = new ConnectionLostError(this.#reason ?? error);
     this.#calls.close(reason);
     this.#serving.close(reason);
-    if (this.#securing && this.dialed === undefined && error !== undefined)
-      this.#host.insecure(this.remote, error.message);
-    this.#host.closed(this, this.#reason ?? error);
+    const failure =
+      this.#securing && this.#usesKey && error !== undefined
+        ? new KvorumError("unavailable", `${error.message}. ${KEY_ADVICE}`, { cause: error })
+        : error;
+    if (this.#securing && this.dialed === undefined && failure !== undefined)
+      this.#host.insecure(this.remote, failure.message);
+    this.#host.closed(this, this.#reason ?? failure);
   }
+}
+
+function createTlsError(reason: string): KvorumError {
+  return new KvorumError("unavailable", `Cannot speak TLS: ${reason}`);
 }

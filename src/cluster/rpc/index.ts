@@ -1,7 +1,14 @@
+export type { DialTarget } from "./connection-owner.ts";
 export { type Deadline, DeadlineScheduler } from "./deadlines.ts";
 export { PageTurns } from "./page-turns.ts";
 export { ConnectionLostError } from "./remote-error.ts";
 export { RpcTransport } from "./rpc.ts";
-export type { PeerAuthorizer, RpcPeer, RpcTlsConfig } from "./security.ts";
+export type {
+  AdmissionRequest,
+  PeerAuthorizer,
+  RpcAdmission,
+  RpcPeer,
+  RpcTlsConfig,
+} from "./security.ts";
 export { getServerCertificateName } from "./security.ts";
 export type { CertificateSigner, SignedCertificate, SigningRequest } from "./signing.ts";

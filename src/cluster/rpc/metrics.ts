@@ -17,7 +17,7 @@ export function createRpcMetrics(metrics: Metrics) {
     ),
     refusedTls: metrics.counter(
       "rpc.refused_tls",
-      "Connections closed on the server port for lack of TLS or a trusted certificate",
+      "Connections closed on the server port for lack of a trusted certificate, key or address",
     ),
     tlsLinks: metrics.gauge("rpc.connections", "Open connections to other agents", {
       transport: "tls",

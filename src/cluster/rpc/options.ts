@@ -1,6 +1,6 @@
 import type { Platform } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import type { RpcTlsConfig } from "./security.ts";
+import type { RpcAdmission, RpcTlsConfig } from "./security.ts";
 
 export interface RpcOptions {
   readonly platform: Pick<Platform, "clock" | "random" | "network" | "log" | "metrics">;
@@ -27,6 +27,8 @@ export interface RpcOptions {
   readonly helloTimeoutMs?: number;
   /** TLS settings. Defaults to plaintext. */
   readonly security?: RpcTlsConfig;
+  /** By default, `security` alone decides which peers are accepted. */
+  readonly admission?: RpcAdmission;
 }
 
 /**

@@ -126,6 +126,7 @@ export class RpcTransport implements AsyncDisposable {
       get security() {
         return security();
       },
+      admission: options.admission,
       insecure: (remote, reason) => this.#onTlsRejected(remote, reason),
       helloTimeoutMs: options.helloTimeoutMs || limits.HELLO_TIMEOUT_MS,
       clock: platform.clock,
@@ -418,6 +419,24 @@ export class RpcTransport implements AsyncDisposable {
       if (link.hello !== undefined && link.usable) this.#replace(link, link.hello);
   }
 
+  /**
+   * Applies a change of the pre-shared keys. Connections that proved a removed key close at once.
+   * Those that this agent dialed with a key that it no longer offers are replaced gracefully.
+   */
+  applyKeyChange(): void {
+    const { admission } = this.#options;
+    const accepted = admission?.getAcceptedKeys()?.keys ?? [];
+    for (const link of this.#links.all()) {
+      const { hello, dialed, peer } = link;
+      if (peer?.keyId === undefined) continue;
+      const offered = dialed && admission?.selectKey(dialed)?.keys[0];
+      if (!accepted.some(({ id }) => id === peer.keyId))
+        link.fail(new KvorumError("unavailable", "The gossip key of this connection was removed"));
+      else if (hello && link.usable && offered && offered.id !== peer.keyId)
+        this.#replace(link, hello);
+    }
+  }
+
   #replace(link: RpcConnection, hello: HelloMessage): void {
     const address = link.dialed?.address ?? (link.purpose === "cluster" ? hello.address : "");
     if (address === "") {
@@ -461,19 +480,29 @@ export class RpcTransport implements AsyncDisposable {
     if (this.#scope.closed) return "Server is closing";
     const helloError = validatePeerHello(this.#options, hello, link.dialed?.purpose);
     if (helloError !== undefined) return helloError;
-    const tlsError =
-      link.dialed === undefined ? verifyIncomingPeer(this.#security, link.peer, hello) : undefined;
-    if (tlsError === undefined) {
+    const refusal = this.#authenticate(link, hello);
+    if (refusal === undefined) {
       const rejection = this.#guard?.reject({ hello, certificate: link.peer });
       if (rejection !== undefined || (link.dialed ?? hello).purpose !== "cluster") return rejection;
       return this.outdatedServers.check(hello, link.logVersion);
     }
     if (mayRequestCertificate(this.#security, link.peer, hello)) {
-      link.restrict(tlsError);
+      link.restrict(refusal);
       return undefined;
     }
-    this.#onTlsRejected(link.remote, tlsError);
-    return tlsError;
+    this.#onTlsRejected(link.remote, refusal);
+    return refusal;
+  }
+
+  /** Returns why a peer has not shown that it belongs to the cluster, or `undefined` if it has. */
+  #authenticate({ dialed, peer, remote }: RpcConnection, hello: HelloMessage): string | undefined {
+    const isIncoming = dialed === undefined;
+    const { purpose } = dialed ?? hello;
+    const request = { hello, certificate: peer, remote, purpose, isIncoming };
+    return (
+      (isIncoming ? verifyIncomingPeer(this.#security, peer, hello) : undefined) ??
+      this.#options.admission?.findRefusal(request)
+    );
   }
 
   #opened(link: RpcConnection, hello: HelloMessage): void {

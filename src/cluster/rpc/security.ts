@@ -1,6 +1,7 @@
-import type { TlsContext, TlsPeer } from "../../lib/platform/index.ts";
+import type { PskContext, TlsContext, TlsPeer } from "../../lib/platform/index.ts";
 import type { RpcBackend } from "../../model/index.ts";
-import type { HelloMessage } from "./hello.ts";
+import type { DialTarget } from "./connection-owner.ts";
+import type { ConnectionPurpose, HelloMessage } from "./hello.ts";
 
 /**
  * The TLS settings for RPC connections. They follow Consul's `verify_incoming` and related options.
@@ -90,6 +91,30 @@ export interface RpcPeer {
   readonly hello: HelloMessage;
   /** The peer's TLS identity, or `undefined` on a plaintext connection. */
   readonly certificate: TlsPeer | undefined;
+}
+
+/**
+ * The server name that announces a handshake with a pre-shared key. It comes early in the client's
+ * first message, so a server can choose between its keys and its certificate without parsing TLS.
+ */
+export const PSK_SERVER_NAME = "psk.kvorum.invalid";
+
+/** A connection whose peer has sent its hello. */
+export interface AdmissionRequest extends RpcPeer {
+  /** The peer's `ip:port`. */
+  readonly remote: string;
+  readonly purpose: ConnectionPurpose;
+  readonly isIncoming: boolean;
+}
+
+/** Decides which peers belong to the cluster, where certificates alone do not. */
+export interface RpcAdmission {
+  /** Returns the keys that an incoming connection may prove, if there are any. */
+  getAcceptedKeys(): PskContext | undefined;
+  /** Returns the key for a connection without certificates, or `undefined` for plaintext. */
+  selectKey(to: DialTarget): PskContext | undefined;
+  /** Returns why the connection must be closed, or `undefined` to accept it. */
+  findRefusal(request: AdmissionRequest): string | undefined;
 }
 
 /** Applies cluster-level authorization to peers that have passed TLS verification. */

@@ -1,7 +1,7 @@
 import { parseCidr } from "../../lib/util/net/subnet.ts";
 import { readSingleAddress } from "./addresses.ts";
 import { ConfigError, formatErrorList } from "./decode.ts";
-import type { NetworkInterfaceLister } from "./interfaces.ts";
+import type { NetInterface, NetworkInterfaceLister } from "./interfaces.ts";
 import { joinHostPort } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { GossipPoolSettings, GossipSettings, PortSettings } from "./runtime.ts";
@@ -45,12 +45,10 @@ export function readGossipSettings(
   const pool = (kind: "lan" | "wan", advertise: string): GossipPoolSettings | undefined => {
     const port = kind === "lan" ? ports.serfLan : ports.serfWan;
     const bind = readSingleAddress(reader, `serf_${kind}`, interfaces) ?? addresses.bindAddr;
-    const networks = cidrs(reader, `serf_${kind}_allowed_cidrs`);
     if (port < 0 || (kind === "wan" && !server)) return undefined;
     return {
       bind: joinHostPort(bind, port),
       advertise: joinHostPort(advertise, port),
-      allowedNetworks: networks,
       reconnectTimeoutMs: reconnectTimeout(reader, RECONNECT_SETTINGS[kind]),
       timing: toTimingOverrides(
         readSettings(reader, kind === "lan" ? LAN_TIMING_SETTINGS : WAN_TIMING_SETTINGS),
@@ -60,6 +58,12 @@ export function readGossipSettings(
   return {
     lan: pool("lan", addresses.advertiseAddr),
     wan: pool("wan", addresses.advertiseAddrWan),
+    allowedNetworks: {
+      lan: cidrs(reader, "serf_lan_allowed_cidrs"),
+      wan: cidrs(reader, "serf_wan_allowed_cidrs"),
+    },
+    // Listing the interfaces takes time, which an agent on the loopback need not spend.
+    hostNetworks: addresses.bindAddr === "127.0.0.1" ? [] : interfaces().map(formatNetwork),
     encrypt: reader.string("encrypt"),
     verifyIncoming: reader.bool("encrypt_verify_incoming", true),
     verifyOutgoing: reader.bool("encrypt_verify_outgoing", true),
@@ -69,6 +73,10 @@ export function readGossipSettings(
       ...readSettings(reader, COORDINATE_SETTINGS),
     },
   };
+}
+
+function formatNetwork({ address, prefixLength }: NetInterface): string {
+  return `${address}/${prefixLength}`;
 }
 
 /** Drops values of 0 or less, so that the pool's default timing applies. */

@@ -75,8 +75,6 @@ export interface GossipPoolSettings {
   /** The `ip:port` to listen on over UDP and TCP, and the one advertised to other members. */
   readonly bind: ListenAddress;
   readonly advertise: ListenAddress;
-  /** CIDR blocks that members may connect from. An empty list allows all. */
-  readonly allowedNetworks: readonly string[];
   /** Time after which a failed member is removed. */
   readonly reconnectTimeoutMs: number;
   /** Overrides from `gossip_lan` or `gossip_wan`. `undefined` keeps the default. */
@@ -91,6 +89,10 @@ export interface GossipSettings {
   readonly lan: GossipPoolSettings | undefined;
   /** The WAN pool's settings, or `undefined` on a client or if `ports.serf_wan` is -1. */
   readonly wan: GossipPoolSettings | undefined;
+  /** The CIDR blocks that the operator has named for the peers of each pool. */
+  readonly allowedNetworks: Readonly<Record<"lan" | "wan", readonly string[]>>;
+  /** The CIDR blocks of this machine's interfaces. */
+  readonly hostNetworks: readonly string[];
   /** The base64 gossip encryption key, or empty for none. A keyring file takes precedence. */
   readonly encrypt: string;
   readonly verifyIncoming: boolean;

@@ -2,7 +2,7 @@ import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { RPC_METHODS } from "../../model/index.ts";
-import type { WorkloadChange } from "../../model/workload/index.ts";
+import { generateSwarmId, type WorkloadChange } from "../../model/workload/index.ts";
 import { bootstrapSwarm, type ClusterOptions } from "../../orchestrator/index.ts";
 import {
   ACTIVATION_TABLES,
@@ -63,7 +63,11 @@ export function createOnDemandOrchestrator(
         throw new KvorumError("not-leader", "The new leader is not ready yet");
       context.logger.info("Starting the orchestrator, because a request needs it");
       const { signal } = leading.term;
-      activation = options.startNode().then(() => waitForNodes(context, signal));
+      activation = replaceJoinSecrets(context)
+        .then(options.startNode)
+        .then(() => waitForNodes(context, signal));
+      // A later request tries again, for example under the next leader.
+      activation.catch(() => (activation = undefined));
     }
     await activation;
   };
@@ -114,6 +118,19 @@ export function createOnDemandOrchestrator(
     listNodeProblems: async () =>
       areWorkloadsActive(context.view()) ? (await load()).listNodeProblems() : [],
   };
+}
+
+/**
+ * Replaces the join secrets of a cluster from files before they first admit a node. Until then, any
+ * caller may have saved a snapshot, which contains them.
+ */
+async function replaceJoinSecrets(context: OrchestratorContext): Promise<void> {
+  const { cluster } = context.view();
+  if (cluster === undefined || cluster.restricted === true) return;
+  const { random } = context.platform;
+  const joinSecrets = { worker: generateSwarmId(random), manager: generateSwarmId(random) };
+  const put = { ...cluster, joinSecrets };
+  await context.write([{ table: "clusters", seen: cluster.modifyIndex, put }], { atomic: true });
 }
 
 /** Deletes the nodes of a cluster without workloads, which makes it store-only again. */

@@ -229,8 +229,8 @@ async function startWithMembership(
     const config = await options.readConfig(override);
     return state === "locked" ? { ...config, dataDir: "" } : config;
   };
-  const { identity = autoConfig?.identity, founding: cluster = {} } =
-    typeof state === "object" ? state : {};
+  const { identity = autoConfig?.identity, founding } = typeof state === "object" ? state : {};
+  const cluster = { ...founding, restricted: typeof state === "object" };
   const swarmState = typeof state === "object" ? "member" : state === "locked" ? state : undefined;
   const config = await readConfig();
   const isConfigured = state === "configured";
@@ -241,6 +241,7 @@ async function startWithMembership(
     ...options,
     identity,
     swarmState,
+    isOutsideCluster: state === "alone" || state === "locked",
     issuedToken: typeof state === "object" ? state.access?.secretId : undefined,
     config,
     readConfig,
@@ -251,7 +252,7 @@ async function startWithMembership(
           cluster,
           load: async () =>
             (await import("./orchestrator.ts")).createDockerOrchestrator(
-              { ...context, derivesNodeIds: isConfigured },
+              { ...context, derivesNodeIds: isConfigured, isSwarm: cluster.restricted },
               {
                 ...cluster,
                 acme: config.acme,

@@ -30,7 +30,7 @@ import { watchClusterEvents } from "../../orchestrator/index.ts";
 import type { NetInterface } from "../config/index.ts";
 import type { Reporter } from "../recovery/index.ts";
 import { hasOtherVoter, type RunningClient, type RunningServer } from "../roles/index.ts";
-import { getInsecureAccessWarning, logInsecureAccessWarning } from "./access-warning.ts";
+import { getInsecureAccessWarning } from "./access-warning.ts";
 import {
   followAgentAddress,
   type ManagerAddresses,
@@ -450,9 +450,8 @@ export class SwarmNode implements AsyncDisposable {
         availability: this.membership?.availability ?? "active",
         onAdmitted: (admitted, work) => {
           this.#admission.accept(admitted);
-          scope.spawn("access warning", () =>
-            logInsecureAccessWarning(agent, this.membership, this.#logger),
-          );
+          const warning = getInsecureAccessWarning(agent, this.membership);
+          if (warning !== undefined) this.#logger.warn(warning);
           void this.#recordAdmission(admitted);
           if (autolock !== undefined) scope.spawn("autolock", () => autolock.follow());
           routing?.[Symbol.dispose]();

@@ -5,6 +5,7 @@ import { KvorumError, NoLeaderError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { isRelaying } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
+import type { PeerAdmission } from "./access/peer-admission.ts";
 import { type AgentIdentity, AgentTlsManager } from "./agent-security.ts";
 import { type AgentBackends, openAgentBackends } from "./backends.ts";
 import { saveRenewedIdentity } from "./certificates/auto-config.ts";
@@ -17,7 +18,7 @@ import { reportRepeatedWarnings } from "./jobs/warning-reports.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveGossipPools } from "./membership/leave.ts";
 import { toLanPoolMember } from "./membership/member-source.ts";
-import { openGossipPools } from "./membership/pools.ts";
+import { openGossipPools, openPeerAdmission } from "./membership/pools.ts";
 import type { GossipPools, NodeOptions, RunningClient } from "./options.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RemoteBackend } from "./remote-backend.ts";
@@ -48,6 +49,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     const id = await loadAgentId(options, scope);
     stopping.checkpoint();
     const security = await AgentTlsManager.open(config, platform.files, options.identity);
+    const admission = await openPeerAdmission(options, security);
     const rpc = scope.use(
       await RpcTransport.start({
         platform,
@@ -58,13 +60,15 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
         advertise: "",
         pools: config.gossip,
         security: security.current,
+        admission,
       }),
     );
     security.attach(rpc);
+    admission.attachRpc(rpc);
     scope.use(registerRpcCertificateMetrics(security, platform));
     stopping.checkpoint();
     const live = new ReloadableSettings(config, platform, rpc);
-    const pools = await openGossipPools({ ...options, id, rpcAddress: undefined });
+    const pools = await openGossipPools({ ...options, id, admission, rpcAddress: undefined });
     if (pools === undefined)
       throw new KvorumError(
         "config",
@@ -117,6 +121,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       live,
       stopping,
       security,
+      admission,
       rpc,
     });
     client.opened(await startAgentComponents(client, options, scope, { backends, security }));
@@ -212,15 +217,17 @@ interface ClientDeps {
   readonly live: ReloadableSettings;
   readonly stopping: ShutdownController;
   readonly security: AgentTlsManager;
+  readonly admission: PeerAdmission;
   readonly rpc: RpcTransport;
 }
 
 function createRunningClient(
   options: NodeOptions,
-  { id, pools, servers, backends, live, stopping, security, rpc }: ClientDeps,
+  { id, pools, servers, backends, live, stopping, security, admission, rpc }: ClientDeps,
 ): RunningClient & AgentHandle {
   const depart = (): Promise<void> => leaveGossipPools(pools);
-  return Object.assign(createAgentHandle(options, { id, rpc, live, security, stopping, depart }), {
+  const deps = { id, rpc, live, security, admission, stopping, depart };
+  return Object.assign(createAgentHandle(options, deps), {
     backend: backends.common,
     ownBackend: backends.own,
     tokens: backends.tokens,

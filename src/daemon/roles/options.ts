@@ -139,6 +139,8 @@ export interface NodeOptions {
    * the agent is waiting for the unlock key.
    */
   readonly swarmState?: "member" | "locked" | undefined;
+  /** Whether the agent has left its swarm or is locked, and so has no cluster to protect. */
+  readonly isOutsideCluster?: boolean | undefined;
   /** The ACL token that the swarm has issued to this node. */
   readonly issuedToken?: string | undefined;
   /** Gives the HTTP API access to this agent's swarm membership. */
@@ -188,6 +190,8 @@ export interface RunningAgent extends AsyncDisposable {
   readonly access: HostAccessAuthorizer | undefined;
   /** The policy that decides which clients may use privileged routes on this agent's listeners. */
   readonly callers: CallerAuthorizationPolicy;
+  /** Throws an error with code `permission-denied` if this agent may not start or enter tasks. */
+  readonly checkMayRunWorkloads: () => void;
   /**
    * Like `backend`, but uses the agent token if ACLs are enabled. For the agent's own operations.
    */

@@ -5,6 +5,7 @@ import type { Logger } from "../../lib/platform/index.ts";
 import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
+import type { PeerAdmission } from "./access/peer-admission.ts";
 import type { AgentComponents } from "./components.ts";
 import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
 import type { NodeOptions, RunningAgent } from "./options.ts";
@@ -25,6 +26,7 @@ export function createAgentScope(
 interface AgentHandleDeps extends Omit<ReloadableComponents, "interfaces"> {
   readonly id: NodeId;
   readonly rpc: Pick<RpcTransport, "call">;
+  readonly admission: PeerAdmission;
   readonly stopping: ShutdownController;
   /** Leaves the cluster without stopping the agent. */
   readonly depart: () => Promise<void>;
@@ -42,10 +44,8 @@ export interface AgentHandle
  * Creates the properties and methods that server and client agents share. Extend the result with
  * `Object.assign`, because spreading it would evaluate its getters.
  */
-export function createAgentHandle(
-  options: NodeOptions,
-  { id, rpc, live, security, requestLimiter, setStoreQuota, stopping, depart }: AgentHandleDeps,
-): AgentHandle {
+export function createAgentHandle(options: NodeOptions, deps: AgentHandleDeps): AgentHandle {
+  const { id, rpc, live, security, requestLimiter, setStoreQuota, stopping, depart } = deps;
   let components: AgentComponents | undefined;
   const stopSyncAndDepart = (): Promise<void> => {
     components?.local.stopSync();
@@ -73,6 +73,7 @@ export function createAgentHandle(
       const credentials = await loadHttpsCredentials(current, platform.files, identity);
       components?.http?.changeCredentials(credentials);
     },
+    checkMayRunWorkloads: () => deps.admission.checkMayRunWorkloads(),
     fetchGossipKeys: (address, request) => rpc.call({ address }, "Swarm.GossipKeys", request),
     get httpAddresses() {
       return components?.http?.addresses ?? [];

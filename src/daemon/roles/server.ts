@@ -16,10 +16,10 @@ import {
   StateEventPublisher,
 } from "../../server/index.ts";
 import { isRelaying, type RuntimeConfig } from "../config/index.ts";
-import { buildCallerPolicy } from "./access/caller-policy.ts";
+import { buildCallerPolicy, isAclDefaultDeny } from "./access/caller-policy.ts";
 import { withDefaultToken } from "./access/default-token.ts";
+import type { PeerAdmission } from "./access/peer-admission.ts";
 import { enforcePeerAuthorization } from "./access/peer-authorization.ts";
-import { isAclDefaultDeny } from "./access/restriction.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
 import { AgentTlsManager, SWARM_DOMAIN } from "./agent-security.ts";
 import { advertiseClusterId, announceLeader, announceSnapshotRestore } from "./announcements.ts";
@@ -36,7 +36,7 @@ import { bootstrapAlone } from "./history/sole-bootstrap.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveAsServer } from "./membership/leave.ts";
 import { GossipMemberSource, toLanPoolMember } from "./membership/member-source.ts";
-import { listSavedMembers, openGossipPools } from "./membership/pools.ts";
+import { listSavedMembers, openGossipPools, openPeerAdmission } from "./membership/pools.ts";
 import { enforceMaxRejoinAge } from "./membership/rejoin-age.ts";
 import { RpcJoinAddresses } from "./membership/rpc-join-addresses.ts";
 import { createServerGossipOperations } from "./membership/server-pools.ts";
@@ -62,6 +62,8 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
   const { config, platform, encryption } = options;
   const { scope, stopping } = createAgentScope(options, platform.log.logger);
   try {
+    const security = await AgentTlsManager.open(config, platform.files, options.identity);
+    const admission = await openPeerAdmission(options, security);
     const joins = new RpcJoinAddresses(config);
     const savedMembers = await listSavedMembers(options);
     const storage = scope.use(
@@ -81,11 +83,11 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       : undefined;
     const requestLimiter = new RequestLimiter(config.requestLimits, platform);
     const { id } = storage;
-    const security = await AgentTlsManager.open(config, platform.files, options.identity);
-    const rpc = scope.use(await startRpc(options, id, security));
+    const rpc = scope.use(await startRpc(options, id, { security, admission }));
     stopping.checkpoint();
     const hub = new StateEventPublisher(platform, new CommandTimers(platform));
     security.attach(rpc);
+    admission.attachRpc(rpc);
     scope.use(registerRpcCertificateMetrics(security, platform));
     scope.use(authorizePeers(config, { rpc, hub, security }));
     const autoConfigServer = await AutoConfigServer.open(config, platform.clock);
@@ -100,10 +102,17 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       }),
     );
     const raft = scope.use(await startRaftNode(options, { storage, rpc, hub, stopping }));
-    if (storage.logVersion !== undefined && storage.logVersion < LOG_VERSION)
-      await checkUpgradeIsSupported(rpc, raft.status().configuration.servers, storage.logVersion);
     stopping.checkpoint();
-    const pools = await startPools(options, { id, rpc, hub, raft, scope });
+    const pools = await startPools(options, { id, rpc, hub, raft, admission, scope });
+    const { logVersion = LOG_VERSION } = storage;
+    if (logVersion < LOG_VERSION) {
+      const { servers } = raft.status().configuration;
+      await checkUpgradeIsSupported(
+        { rpc, lan: pools?.lan, clock: platform.clock },
+        servers,
+        logVersion,
+      );
+    }
     stopping.checkpoint();
     const reporting = { ...config, clock: platform.clock, jobs: platform.jobs };
     for (const report of [reportCertificateExpiry, reportCertificateFault])
@@ -122,6 +131,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         raft,
         pools,
         requestLimiter,
+        admission,
         history,
         uncleanRestarts: marker?.uncleanRestarts,
         joins,
@@ -155,6 +165,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       stopping,
       pools,
       security,
+      admission,
       requestLimiter,
     });
     own.tokens = node.tokens;
@@ -193,7 +204,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
 function startRpc(
   { config, platform }: NodeOptions,
   id: ServerSettings["id"],
-  security: AgentTlsManager,
+  { security, admission }: Pick<ServerComponents, "security" | "admission">,
 ): Promise<RpcTransport> {
   return RpcTransport.start({
     platform,
@@ -206,6 +217,7 @@ function startRpc(
     maxConnectionsPerHost: config.limits.rpcMaxConnsPerClient,
     helloTimeoutMs: config.limits.rpcHandshakeTimeoutMs,
     security: security.current,
+    admission,
   });
 }
 
@@ -231,6 +243,7 @@ interface ServerComponents {
   readonly stopping: ShutdownController;
   readonly pools: GossipPools | undefined;
   readonly security: AgentTlsManager;
+  readonly admission: PeerAdmission;
   readonly requestLimiter: RequestLimiter;
 }
 
@@ -243,6 +256,7 @@ function buildServer(
     raft,
     pools,
     requestLimiter,
+    admission,
     replicationToken,
     joins,
     awaitsRestore,
@@ -272,6 +286,7 @@ function buildServer(
     settings: {
       ...buildServerSettings(config, { id: storage.id, files: platform.files, replicationToken }),
       usesSwarmCertificates: identity !== undefined,
+      checkMayRunWorkloads: () => admission.checkMayRunWorkloads(),
       logVersion,
       uncleanRestarts,
       awaitsRestore,
@@ -320,8 +335,9 @@ async function startPools(
     rpc,
     hub,
     raft,
+    admission,
     scope,
-  }: Pick<ServerComponents, "rpc" | "hub" | "raft"> & {
+  }: Pick<ServerComponents, "rpc" | "hub" | "raft" | "admission"> & {
     readonly id: ServerSettings["id"];
     readonly scope: Scope;
   },
@@ -331,6 +347,7 @@ async function startPools(
     platform,
     swarmState,
     id,
+    admission,
     rpcAddress: rpc.address,
   });
   if (pools === undefined) return undefined;
@@ -419,6 +436,7 @@ function createRunningNode(
   const handle = createAgentHandle(options, {
     id: storage.id,
     rpc: components.rpc,
+    admission: components.admission,
     live,
     security,
     requestLimiter,

@@ -1,10 +1,20 @@
+import type { GossipService } from "../../cluster/gossip/index.ts";
 import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
+import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { LOCAL_WRITE, PREVIOUS_RELEASE } from "../../model/index.ts";
 
 const VERSION_QUERY_TIMEOUT_MS = 5_000;
+const GOSSIP_WAIT_MS = 2_000;
+const GOSSIP_POLL_MS = 25;
+
+interface UpgradeCheckDeps {
+  readonly rpc: RpcTransport;
+  readonly lan: Pick<GossipService, "encrypted" | "members"> | undefined;
+  readonly clock: Clock;
+}
 
 /**
  * Rejects with code `config` if a server of the cluster runs a release that is too old for a rolling
@@ -12,11 +22,15 @@ const VERSION_QUERY_TIMEOUT_MS = 5_000;
  * Unreachable servers do not count, so that a cluster can start after all its servers were stopped.
  */
 export async function checkUpgradeIsSupported(
-  rpc: RpcTransport,
+  { rpc, lan, clock }: UpgradeCheckDeps,
   servers: readonly RaftConfigurationServer[],
   ownLogVersion: number,
 ): Promise<void> {
   const peers = servers.filter(({ id }) => id !== rpc.self.id);
+  // With a gossip key, only gossip can tell that a server must be dialed without it.
+  const deadline = clock.now() + GOSSIP_WAIT_MS;
+  while (peers.length > 0 && lan?.encrypted && lan.members().length < 2 && clock.now() < deadline)
+    await sleepUnlessAborted(clock, GOSSIP_POLL_MS);
   // The handshake records each server that is too old.
   await Promise.all(peers.map(({ address }) => rpc.greet(address).catch(crashOnBug)));
   await rpc.outdatedServers.waitForReleases();

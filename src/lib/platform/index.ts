@@ -96,6 +96,7 @@ export { probeMachine } from "./net/machine-probe.ts";
 export { dialInNamespace, type NamespacedDialTarget } from "./net/namespace-dial.ts";
 export { NamespaceNetwork } from "./net/namespace-network.ts";
 export { RealNetwork } from "./net/network.ts";
+export { type PresharedKey, PskContext } from "./net/psk-context.ts";
 export { redactUrlParts } from "./net/redact-response.ts";
 export { ensureSocketRelay } from "./net/socket-relay.ts";
 export {
@@ -106,8 +107,8 @@ export {
   getCertificateValidity,
   TlsContext,
   type TlsContextOptions,
-  type TlsPeer,
 } from "./net/tls-context.ts";
+export type { TlsHandshaker, TlsPeer } from "./net/tls-handshake.ts";
 export { openUnixDatagramSocket, type UnixDatagramSocket } from "./net/unix-datagram.ts";
 export {
   isSocketMissing,

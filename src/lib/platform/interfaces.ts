@@ -1,6 +1,6 @@
 import type { Brand } from "../util/brand.ts";
 import type { EngineTransport } from "./net/engine-transport.ts";
-import type { TlsContext, TlsPeer } from "./net/tls-context.ts";
+import type { TlsHandshaker, TlsPeer } from "./net/tls-handshake.ts";
 import type { JobSupervisor } from "./time/jobs.ts";
 
 /** Monotonic time in milliseconds since an arbitrary origin. May be fractional. */
@@ -75,7 +75,7 @@ export interface LinkQuality {
 
 /** Options for upgrading a connection to TLS. */
 export interface TlsHandshakeOptions {
-  readonly context: TlsContext;
+  readonly context: TlsHandshaker;
   /**
    * Bytes of the peer's first message that were already read, or `undefined` if this side is the
    * client.

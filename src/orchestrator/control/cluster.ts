@@ -72,6 +72,10 @@ export function setClusterRestrictedMode(
   tx: Transaction,
   { enabled }: ControlRequest<"Cluster.Restrict">,
 ): void {
+  if (!enabled && tx.context.isSwarm === true)
+    throw createBadRequestError(
+      "A swarm is always restricted. To let others administer it, use ACL tokens or http_config.allow_admin_from on a manager",
+    );
   const { restricted: _, ...cluster } = requireCluster(tx.view);
   tx.put("clusters", { ...omitStoreMetadata(cluster), ...(enabled && { restricted: true }) });
 }

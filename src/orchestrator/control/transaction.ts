@@ -127,6 +127,8 @@ export class Transaction {
   /** Checks that the caller has the privileges that the changes grant. */
   authorize(checkPrivilege: PrivilegeCheck | undefined): void {
     const changes = [...this.#changes.values()];
+    if (changes.some((change) => definesProgram(this.base, change)))
+      this.context.checkMayRunWorkloads?.();
     if (changes.some((change) => grantsHostPrivileges(this, change))) checkPrivilege?.("host");
     for (const change of changes)
       for (const access of listAffectedKeyAccess(this.base, change)) checkPrivilege?.(access);
@@ -211,6 +213,13 @@ export async function runTransaction<T>(
     if (await tx.commit(origin.withNote({ response: result }))) return result;
   }
   throw createOutOfSequenceError();
+}
+
+/** Reports whether a change creates a service, or changes what its tasks run. */
+function definesProgram(view: WorkloadStateView, change: WorkloadChange): boolean {
+  if (change.table !== "services" || !("put" in change)) return false;
+  const before = view.services.get(change.put.id)?.spec.TaskTemplate;
+  return !deepEqual(change.put.spec.TaskTemplate, before);
 }
 
 /** Lists the grants, before and after a change, of a service whose tasks it redefines. */

@@ -33,6 +33,7 @@ import { listKnownWarnings, recordClientWarnings } from "../overview/known-warni
 import { listLeaderProblems } from "../overview/leader-problems.ts";
 import { readClusterOverview } from "../overview/overview.ts";
 import type { VerificationCoordinator } from "../verification/coordinator.ts";
+import { runsProgram } from "../workloads/access/programs.ts";
 import { readGossipKeys } from "../workloads/endpoints/gossip-keys.ts";
 import { callOrchestrator, type OrchestratorDeps } from "../workloads/endpoints/orchestrator.ts";
 import { WORKLOAD_LEADER_HANDLERS } from "../workloads/endpoints/table.ts";
@@ -218,6 +219,7 @@ export function handleLeaderCall<M extends LeaderMethodName>(
   method: M,
   request: MethodRequest<M>,
 ): MethodResponse<M> | Promise<MethodResponse<M>> {
+  if (runsProgram(method, request)) deps.context.settings.checkMayRunWorkloads?.();
   if (RPC_METHODS[method].activation !== "before" || deps.orchestrator?.activate === undefined)
     return runHandler(deps, method, request);
   return deps.orchestrator.activate().then(() => runHandler(deps, method, request));

@@ -127,6 +127,10 @@ export interface OrchestratorContext {
   readonly usage: TaskUsageSource;
   /** Whether new nodes keep the IDs under which a store-only cluster lists their agents. */
   readonly derivesNodeIds?: boolean;
+  /** Whether this server is a manager of a swarm, whose administration is always restricted. */
+  readonly isSwarm?: boolean;
+  /** See `ServerSettings.checkMayRunWorkloads`. */
+  readonly checkMayRunWorkloads?: (() => void) | undefined;
   /** Returns the current state of all swarm objects. */
   view(): WorkloadStateView;
   /** Reports whether workloads, volumes or node credentials depend on the orchestrator. */

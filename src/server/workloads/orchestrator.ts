@@ -49,6 +49,7 @@ export function createOrchestratorContext(
     datacenter: settings.datacenter,
     agentId: settings.id,
     usage: context.usage,
+    checkMayRunWorkloads: settings.checkMayRunWorkloads,
     view: () => state.workloads.view(),
     getRecoveryEpoch: () => findRecoveryEpoch(raft.status().configuration),
     stateGeneration: () => state.generation,

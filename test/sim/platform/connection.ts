@@ -1,5 +1,11 @@
-import type { Connection, ConnectionHandlers } from "../../../src/lib/platform/index.ts";
+import type {
+  Connection,
+  ConnectionHandlers,
+  PskContext,
+  TlsPeer,
+} from "../../../src/lib/platform/index.ts";
 import type { TlsHandshakeOptions } from "../../../src/lib/platform/interfaces.ts";
+import { identifyKeyHolder } from "../../../src/lib/platform/net/psk-context.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
@@ -21,6 +27,18 @@ let lentBytes: Buffer | undefined;
 function overwriteLentBytes(): void {
   lentBytes?.fill(0xa5);
   lentBytes = undefined;
+}
+
+function identifyPeer(
+  own: TlsContext | PskContext,
+  other: TlsContext | PskContext,
+  isClient: boolean,
+): TlsPeer | undefined {
+  if (!("keys" in own)) return "keys" in other ? undefined : own.identify(other);
+  if (!("keys" in other)) return undefined;
+  const [client, server] = isClient ? [own, other] : [other, own];
+  const key = server.keys.find(({ id }) => id === client.keys[0]?.id);
+  return key && identifyKeyHolder(key.id);
 }
 
 /** The simulated network that carries all connections. */
@@ -67,7 +85,7 @@ export class SimConnection implements Connection {
   #closed = false;
   #error: Error | undefined;
   #heldSince: number | undefined;
-  #tls: TlsContext | undefined;
+  #tls: TlsContext | PskContext | undefined;
   /** Set while this end waits for the server's part of a TLS handshake. */
   #onServerHello: (() => void) | undefined;
 
@@ -124,17 +142,21 @@ export class SimConnection implements Connection {
     return false;
   }
 
-  /** Exchanges identities in one round trip, without encryption. Works only in the sandbox. */
-  secure({ context, first, onSecure }: TlsHandshakeOptions): void {
-    const own = context as unknown as TlsContext;
+  /**
+   * Exchanges identities in one round trip, without encryption. Certificates work only in the
+   * sandbox.
+   */
+  secure({ context, first, serverName, onSecure }: TlsHandshakeOptions): void {
+    const own = context as unknown as TlsContext | PskContext;
     this.#tls = own;
     const finish = (): void => {
       this.#onServerHello = undefined;
       const other = this.#peer === undefined ? undefined : this.#peer.#tls;
-      if (other === undefined) this.#close(new Error("TLS handshake failed"));
-      else if (!this.#closed) onSecure(own.identify(other));
+      const peer = other && identifyPeer(own, other, first === undefined);
+      if (peer === undefined) this.#close(new Error("TLS handshake failed"));
+      else if (!this.#closed) onSecure(peer);
     };
-    this.write(TLS_HELLO);
+    this.write(Buffer.concat([TLS_HELLO, Buffer.from(serverName)]));
     if (first === undefined) this.#onServerHello = finish;
     else queueMicrotask(finish);
   }

@@ -1,5 +1,6 @@
 import { X509Certificate } from "node:crypto";
-import type { TlsContextOptions, TlsPeer } from "../../../src/lib/platform/net/tls-context.ts";
+import type { TlsContextOptions } from "../../../src/lib/platform/net/tls-context.ts";
+import type { TlsPeer } from "../../../src/lib/platform/net/tls-handshake.ts";
 
 /** @public The bundle substitutes this module for the product's, so it has the same exports. */
 export { getCertificateValidity } from "../../../src/lib/platform/net/tls-context.ts";

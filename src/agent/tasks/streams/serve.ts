@@ -22,6 +22,7 @@ import type {
   TaskLogOptions,
   TaskStream,
 } from "../../../model/workload/index.ts";
+import { isReadOnlyAction } from "../../../model/workload/index.ts";
 import { attachToContainer, execInContainer } from "./container.ts";
 import { type ContainerSource, startEngineAction } from "./engine-actions.ts";
 import {
@@ -41,6 +42,7 @@ const SHARED_NETWORK_PREFIX = "container:";
 
 /** Provides the container and the logs of the task that a stream request targets. */
 export interface TaskStreamSource extends ContainerSource {
+  readonly checkMayRun?: (() => void) | undefined;
   prefetch(arriving: ArrivingTask, signal: AbortSignal): Promise<void>;
   logs(options: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly LogLine[]>;
 }
@@ -52,6 +54,7 @@ export async function serveTaskStream(
   source: TaskStreamSource,
 ): Promise<void> {
   try {
+    if (!isReadOnlyAction(request.action)) source.checkMayRun?.();
     const session = await startSession(request, source, stream.signal);
     await stream.send([{ kind: "ready" }]);
     runInBackground(forwardInput(stream, session), () => void stream.close());

@@ -1,4 +1,5 @@
 import { flattenString } from "../../../lib/util/flat-string.ts";
+import { BROWSER_HEADERS } from "../../callers/index.ts";
 import { FAST_PATH_MAX_HEADER_BYTES } from "../limits.ts";
 import { acceptsGzip } from "../responses/gzip.ts";
 import { isValidHostHeader } from "./validate-headers.ts";
@@ -13,6 +14,7 @@ export class FastPathHeaders {
   readonly acceptsGzip: boolean;
   /** True for `Connection: close`. */
   readonly closes: boolean;
+  readonly mayComeFromBrowser: boolean;
   readonly #names: readonly string[];
   readonly #values: readonly string[];
 
@@ -28,6 +30,7 @@ export class FastPathHeaders {
     this.bodyBytes = bodyBytes;
     this.acceptsGzip = acceptsGzip(this.get("accept-encoding"));
     this.closes = this.get("connection").toLowerCase() === "close";
+    this.mayComeFromBrowser = BROWSER_HEADERS.some((name) => names.includes(name));
   }
 
   /** Parses a header block. Returns `undefined` if node:http should handle the request. */

@@ -89,6 +89,10 @@ class FastExchange implements Exchange, RequestTransportInfo {
     return NO_STREAM;
   }
 
+  get mayComeFromBrowser(): boolean {
+    return this.#routed.request.headers.mayComeFromBrowser;
+  }
+
   get origin(): RequestOrigin {
     return { headers: this.#routed.request.headers.toObject(), socket: this.#socket };
   }

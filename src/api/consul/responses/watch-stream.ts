@@ -196,6 +196,8 @@ interface WatchPollerOptions {
 /** Runs one blocking query in a loop. The route handler treats each poller as a separate client. */
 class WatchPoller implements RequestTransportInfo {
   readonly method = "GET";
+  /** The stream's own request has passed that check. */
+  readonly mayComeFromBrowser = false;
   readonly url: string;
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;

@@ -18,6 +18,9 @@ export const BACKUP_DIRECTORY_TAG = "backup";
 /** Marks a dev agent that has tried its join addresses, and may start a cluster. */
 export const DEV_CANDIDATE_TAG = "dev";
 
+/** Marks an agent that can prove its gossip key on the RPC port, which those of 0.8.0 cannot. */
+export const PSK_TAG = "psk";
+
 /** The tags that member listings omit. */
 export const HIDDEN_TAGS: readonly string[] = [
   BACKUP_DIRECTORY_TAG,
@@ -25,6 +28,7 @@ export const HIDDEN_TAGS: readonly string[] = [
   DEV_CANDIDATE_TAG,
   EPOCH_TAG,
   KVORUM_ROLE_TAG,
+  PSK_TAG,
 ];
 
 /** Values that every agent advertises in its gossip tags. */

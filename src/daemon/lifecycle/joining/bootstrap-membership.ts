@@ -78,7 +78,6 @@ export async function createBootstrapMembership(
     founds: true,
     founding: {
       ...options,
-      restricted: true,
       authority: ca,
       joinSecrets: { worker: generateSwarmId(random), manager: generateSwarmId(random) },
     },

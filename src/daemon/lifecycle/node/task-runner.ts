@@ -116,6 +116,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
   const transfers = await startVolumeTransfers(scope, {
     ...{ nodeId, node, backend, directory, platform, logger },
     engine: engineAddress,
+    checkMayRun: agent.checkMayRunWorkloads,
     prefetch: (arriving, signal) => runner.prefetch(arriving, signal),
     findMissingData: (volume, signal, points) => runner.findMissingData(volume, signal, points),
     refreshInventory: () => runner.refreshInventory(),
@@ -170,6 +171,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       },
     },
     registrations,
+    checkMayRun: agent.checkMayRunWorkloads,
     networkHooks: {
       onPorts: (tasks) => {
         traffic.guardTaskPorts(tasks);

@@ -19,6 +19,7 @@ export interface VolumeTransferOptions {
   readonly directory: string;
   readonly platform: Pick<Platform, "clock" | "jobs" | "random" | "files" | "engineTransport">;
   readonly logger: Logger;
+  readonly checkMayRun: () => void;
   readonly prefetch: TaskRunner["prefetch"];
   readonly findMissingData: TaskRunner["findMissingData"];
   readonly refreshInventory: () => Promise<void>;

@@ -1,12 +1,16 @@
 import { hostname } from "node:os";
 import type { CallerAuthorizationPolicy } from "../../../api/callers/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import { parseCidrs } from "../../../lib/util/net/subnet.ts";
-import type { RpcBackend } from "../../../model/index.ts";
-import type { ClusterRow } from "../../../model/workload/index.ts";
+import { DEFAULT_READ_OPTIONS, type RpcBackend } from "../../../model/index.ts";
 import type { StateStore } from "../../../server/state/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import type { NodeOptions } from "../options.ts";
-import { fetchRestrictedModeStatus, isAclDefaultDeny } from "./restriction.ts";
+
+/** Returns whether ACLs reject every request that no policy allows. */
+export function isAclDefaultDeny({ access }: Pick<RuntimeConfig, "access">): boolean {
+  return access.enabled && access.defaultPolicy === "deny";
+}
 
 /**
  * Builds the caller access policy that the HTTP API and the Engine API share. Only servers pass
@@ -20,8 +24,6 @@ export function buildCallerPolicy(
   const corsHeader = Object.entries(config.http.responseHeaders).find(
     ([name]) => name.toLowerCase() === "access-control-allow-origin",
   );
-  const localCluster = (): ClusterRow | undefined => state?.workloads.cluster().value;
-  let lastKnown: boolean | undefined;
   return {
     ownNames: getOwnHostNames(config).map(normalizeName),
     allowedHosts: config.http.allowedHosts.map(normalizeName),
@@ -29,16 +31,21 @@ export function buildCallerPolicy(
     adminNetworks: parseCidrs(config.http.allowAdminFrom),
     aclsDenyByDefault: isAclDefaultDeny(config),
     runsScriptChecks: config.agent.remotePrograms,
-    mayBeRestricted: () => swarmState !== undefined || localCluster()?.restricted === true,
-    reachesLeader: async () => (await fetchRestrictedModeStatus(backend)) !== undefined,
-    async isRestricted() {
-      // A locked manager cannot read the cluster state, so it assumes that administrative routes
-      // are limited to administrators.
-      if (swarmState === "locked" || localCluster()?.restricted === true) return true;
-      lastKnown = (await fetchRestrictedModeStatus(backend)) ?? lastKnown;
-      return lastKnown ?? localCluster() === undefined;
-    },
+    isRestricted: () =>
+      swarmState !== undefined || state?.workloads.cluster().value?.restricted === true,
+    reachesLeader: () => reachesLeader(backend),
   };
+}
+
+/** Makes a read that only a leader answers, and that needs no token. */
+async function reachesLeader(backend: RpcBackend): Promise<boolean> {
+  try {
+    await backend.call("Swarm.Restricted", { options: DEFAULT_READ_OPTIONS });
+    return true;
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    return false;
+  }
 }
 
 /**

@@ -16,7 +16,6 @@ import {
   PEER_AUTHORIZATION_RULES,
   type PeerAuthorizationRule,
 } from "./peer-rules.ts";
-import { fetchRestrictedModeStatus } from "./restriction.ts";
 
 const REMOVED =
   "This node was removed from the swarm. It must leave and then rejoin with a join token";
@@ -83,14 +82,12 @@ class SwarmPeerGuard implements PeerAuthorizer {
         if (method !== "Swarm.Admit") this.#rejectRemoved(peer);
         const rule: (request: MethodRequest<typeof method>) => PeerAuthorizationRule =
           PEER_AUTHORIZATION_RULES[method];
-        return this.#enforce(rule(request), { backend, peer }, () =>
-          backend.call(method, request, onCancel),
-        );
+        return this.#enforce(rule(request), peer, () => backend.call(method, request, onCancel));
       },
       saveSnapshot: (request, onCancel) =>
-        this.#enforceOnStream({ backend, peer }, () => backend.saveSnapshot(request, onCancel)),
+        this.#enforceOnStream(peer, () => backend.saveSnapshot(request, onCancel)),
       restoreSnapshot: (request, onCancel) =>
-        this.#enforceOnStream({ backend, peer }, () => backend.restoreSnapshot(request, onCancel)),
+        this.#enforceOnStream(peer, () => backend.restoreSnapshot(request, onCancel)),
     };
   }
 
@@ -137,20 +134,16 @@ class SwarmPeerGuard implements PeerAuthorizer {
     };
   }
 
-  async #enforceOnStream<T>(caller: Caller, run: () => Promise<T>): Promise<T> {
-    this.#rejectRemoved(caller.peer);
-    return toAwaitable(this.#enforce(createAdminOnlyRule(), caller, run));
+  async #enforceOnStream<T>(peer: RpcPeer, run: () => Promise<T>): Promise<T> {
+    this.#rejectRemoved(peer);
+    return toAwaitable(this.#enforce(createAdminOnlyRule(), peer, run));
   }
 
   /**
    * Calls `run` if the authorization rule allows the caller's request. Otherwise, throws or returns
    * a rejected promise.
    */
-  #enforce<T>(
-    rule: PeerAuthorizationRule,
-    { backend, peer }: Caller,
-    run: () => MaybeAsync<T>,
-  ): MaybeAsync<T> {
+  #enforce<T>(rule: PeerAuthorizationRule, peer: RpcPeer, run: () => MaybeAsync<T>): MaybeAsync<T> {
     if (rule.kind === "open") return run();
     const isCertified = this.#options.usesSwarmCertificates();
     if (!isCertified && this.#cluster?.restricted !== true) return run();
@@ -163,9 +156,10 @@ class SwarmPeerGuard implements PeerAuthorizer {
         this.#requireOwnNode(rule, agentId);
         return run();
       case "admin":
-        return this.#options.aclsDenyByDefault ? run() : this.#unlessRestricted(backend, run);
+        if (this.#options.aclsDenyByDefault) return run();
+        throw new KvorumError("permission-denied", NOT_A_MANAGER);
       case "managers":
-        return this.#unlessRestricted(backend, run);
+        throw new KvorumError("permission-denied", NOT_A_MANAGER);
       default:
         return assertNever(rule);
     }
@@ -185,19 +179,6 @@ class SwarmPeerGuard implements PeerAuthorizer {
     if (node.agentId !== agentId || (tasks.get(taskId)?.nodeId ?? nodeId) !== nodeId)
       throw otherNodeError();
   }
-
-  async #unlessRestricted<T>(backend: RpcBackend, run: () => MaybeAsync<T>): Promise<T> {
-    const isRestricted =
-      this.#cluster?.restricted === true ||
-      ((await fetchRestrictedModeStatus(backend)) ?? this.#cluster === undefined);
-    if (isRestricted) throw new KvorumError("permission-denied", NOT_A_MANAGER);
-    return toAwaitable(run());
-  }
-}
-
-interface Caller {
-  readonly backend: RpcBackend;
-  readonly peer: RpcPeer;
 }
 
 function otherNodeError(): KvorumError {

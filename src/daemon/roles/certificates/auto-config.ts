@@ -12,6 +12,7 @@ import { type AgentIdentity, AgentTlsManager } from "../agent-security.ts";
 import { loadAgentId } from "../identity.ts";
 import type { NodeOptions, NodePlatform } from "../options.ts";
 import { StartupAbortedError } from "../shutdown.ts";
+import { selectAllowedSettings } from "./auto-config-settings.ts";
 
 /** Initial and maximum backoff between rounds of failed `auto_config` requests. */
 const AUTO_CONFIG_RETRY_MS = 1_000;
@@ -107,7 +108,10 @@ async function requestAutoConfig(
 ): Promise<AutoConfigResult> {
   const { request, key } = await createCsr();
   const { settings = {}, ...signed } = await rpc.requestCertificate(address, request, introduction);
-  return { settings: { ...(settings as SettingsTree), node_id: id }, identity: { ...signed, key } };
+  return {
+    settings: selectAllowedSettings({ ...(settings as SettingsTree), node_id: id }),
+    identity: { ...signed, key },
+  };
 }
 
 /** Returns the intro token from the configuration, the environment or the token file. */
@@ -162,7 +166,7 @@ async function readStoredResult(
     // different format.
     return stored?.settings === undefined || stored.identity === undefined
       ? undefined
-      : { settings: stored.settings, identity: stored.identity };
+      : { settings: selectAllowedSettings(stored.settings), identity: stored.identity };
   } catch {
     return undefined; // The file is invalid, so the caller requests the settings again.
   }

@@ -8,6 +8,7 @@ import {
   createWanMergeGuard,
   DEV_TIMING,
   formatWanNodeName,
+  type GossipKeySource,
   type GossipService,
   getPoolFilePaths,
   KVORUM_ROLE_TAG,
@@ -15,6 +16,8 @@ import {
   loadInitialGossipKeys,
   type MergeGuard,
   type PoolKind,
+  PSK_TAG,
+  readGossipKeys,
   readSerfSnapshot,
   type ServerTags,
   startGossip,
@@ -28,13 +31,19 @@ import {
   isRelaying,
   type RuntimeConfig,
 } from "../../config/index.ts";
+import { PeerAdmission } from "../access/peer-admission.ts";
+import type { AgentTlsManager } from "../agent-security.ts";
 import type { GossipPools, NodeOptions, NodePlatform } from "../options.ts";
+
+const LAN_ONLY = ["lan"] as const;
+const BOTH_POOLS = ["lan", "wan"] as const;
 
 export interface OpenGossipPoolsOptions {
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
   readonly id: NodeId;
   readonly swarmState?: NodeOptions["swarmState"];
+  readonly admission: PeerAdmission;
   /** The server's RPC address, or `undefined` for a client. */
   readonly rpcAddress: string | undefined;
 }
@@ -62,11 +71,38 @@ export async function openGossipPools(
       { ...request, onOtherCluster: () => refusals++ },
       wanJoinPort,
     );
-    return { lan: lanPool, wan: wanPool, countClusterRefusals: () => refusals };
+    const pools = { lan: lanPool, wan: wanPool, countClusterRefusals: () => refusals };
+    request.admission.attachPools(pools);
+    return pools;
   } catch (error) {
     await wanPool?.[Symbol.asyncDispose]();
     throw error;
   }
+}
+
+/**
+ * Creates the rules for the agent's peers, with its gossip keys. Rejects with code `config` if they
+ * would let any machine evade the ACLs.
+ */
+export async function openPeerAdmission(
+  { config, platform, isOutsideCluster }: NodeOptions,
+  security: AgentTlsManager,
+): Promise<PeerAdmission> {
+  const admission = new PeerAdmission(config, security);
+  for (const kind of config.gossip.wan === undefined ? LAN_ONLY : BOTH_POOLS) {
+    const keys = await readGossipKeys(platform.files, getKeySource(config, kind));
+    if (keys !== undefined) admission.setKeys(kind, keys);
+  }
+  if (isOutsideCluster !== true) admission.checkProtectsAcls();
+  return admission;
+}
+
+function getKeySource({ dataDir, gossip }: RuntimeConfig, kind: PoolKind): GossipKeySource {
+  const hasFile = dataDir !== "" && gossip.keyringFile;
+  return {
+    path: hasFile ? getPoolFilePaths(dataDir, kind).keyring : undefined,
+    encrypt: gossip.encrypt,
+  };
 }
 
 /** Lists the gossip addresses of the other members that this agent knew before its restart. */
@@ -86,16 +122,14 @@ async function openPool(
   request: OpenGossipPoolsOptions & { readonly onOtherCluster?: () => void },
   wanJoinPort?: number,
 ): Promise<GossipService> {
-  const { config, platform, id, onOtherCluster } = request;
+  const { config, platform, id, admission, onOtherCluster } = request;
   const { datacenter, nodeName, dataDir, devMode, gossip } = config;
   const files = dataDir === "" ? undefined : getPoolFilePaths(dataDir, kind);
   if (files !== undefined)
     await platform.files.makeDirectory(dirname(files.snapshot), { private: true });
-  const keyring = gossip.keyringFile ? files?.keyring : undefined;
-  const keys = await loadInitialGossipKeys(platform.files, {
-    path: keyring,
-    encrypt: gossip.encrypt,
-  });
+  const keySource = getKeySource(config, kind);
+  const keyring = keySource.path;
+  const keys = await loadInitialGossipKeys(platform.files, keySource);
   // A swarm sets `encrypt` itself, and its nodes fetch the keys that they lack.
   if (kind === "lan" && request.swarmState === undefined && !includesKey(keys, gossip.encrypt))
     platform.log.logger.warn(
@@ -107,13 +141,15 @@ async function openPool(
     kind === "lan"
       ? createLanMergeGuard({ datacenter, name: nodeName, id, pool: () => opened, onOtherCluster })
       : createWanMergeGuard();
+  const findSourceRefusal = (ip: string): string | undefined =>
+    admission.findAddressRefusal(kind, ip);
   let opened: GossipService | undefined;
   opened = await startGossip(
     {
       name: kind === "lan" ? nodeName : formatWanNodeName(nodeName, datacenter),
       bind: pool.bind,
       advertise: pool.advertise,
-      tags: addKvorumRole(buildTags(kind, request, wanJoinPort), config),
+      tags: addKvorumTags(buildTags(kind, request, wanJoinPort), config, keys !== undefined),
       timing: applyTimingOverrides(
         devMode ? DEV_TIMING : kind === "lan" ? LAN_TIMING : WAN_TIMING,
         pool.timing,
@@ -126,8 +162,10 @@ async function openPool(
               ...(keyring === undefined ? {} : { file: keyring }),
               verifyIncoming,
               verifyOutgoing,
+              onChange: (changed) => admission.setKeys(kind, changed),
             },
-      guard: restrictToNetworks(pool.allowedNetworks, guard),
+      guard: restrictToNetworks(gossip.allowedNetworks[kind], findSourceRefusal, guard),
+      findSourceRefusal,
       snapshotFile: files?.snapshot,
       rejoinAfterLeave: config.join.rejoinAfterLeave,
       reconnectTimeoutMs: pool.reconnectTimeoutMs,
@@ -171,24 +209,29 @@ function buildTags(
 }
 
 /** Marks Kvorum's servers and relays. A migrating server appears to Consul as a client. */
-function addKvorumRole(
+function addKvorumTags(
   tags: ReadonlyMap<string, string>,
   config: RuntimeConfig,
+  hasKey: boolean,
 ): ReadonlyMap<string, string> {
   const marked = new Map(tags);
   if (isRelaying(config)) marked.set("role", "node").set(KVORUM_ROLE_TAG, "relay");
   if (config.server) marked.set(KVORUM_ROLE_TAG, "server");
+  if (hasKey) marked.set(PSK_TAG, "1");
   return marked;
 }
 
 /** Wraps a merge guard to first reject nodes outside the allowed networks. */
-function restrictToNetworks(networks: readonly string[], guard: MergeGuard): MergeGuard {
-  if (networks.length === 0) return guard;
+function restrictToNetworks(
+  networks: readonly string[],
+  findAddressRefusal: (ip: string) => string | undefined,
+  guard: MergeGuard,
+): MergeGuard {
   const { refuseList } = guard;
   return {
     refuse: (node) =>
-      networks.some((network) => isInNetwork(node.ip, network))
-        ? guard.refuse(node)
+      networks.length === 0 || networks.some((network) => isInNetwork(node.ip, network))
+        ? (findAddressRefusal(node.ip) ?? guard.refuse(node))
         : `its address ${node.ip} is in none of the allowed networks`,
     ...(refuseList === undefined ? {} : { refuseList: (nodes) => refuseList(nodes) }),
   };

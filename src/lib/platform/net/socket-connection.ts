@@ -9,7 +9,7 @@ import type {
 } from "../interfaces.ts";
 import { enableSharedReadBuffer } from "../internals/shared-read-buffer.ts";
 import { LinkMeter } from "./link-meter.ts";
-import type { TlsPeer } from "./tls-context.ts";
+import type { TlsPeer } from "./tls-handshake.ts";
 
 /** A TCP connection that can be upgraded to TLS. */
 export class SocketConnection implements Connection {

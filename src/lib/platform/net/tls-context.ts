@@ -2,12 +2,17 @@ import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { connect, createSecureContext, type SecureVersion, Server, type TLSSocket } from "node:tls";
 import { getErrorMessage, KvorumError } from "../../util/errors.ts";
-import {
-  checkCertificateTrust,
-  describeHandshakeError,
-  withSecurityLevelZero,
-} from "../dial/index.ts";
+import { checkCertificateTrust, withSecurityLevelZero } from "../dial/index.ts";
 import { replaceSecureContext } from "../internals/server.ts";
+import {
+  createHandshakeError,
+  PEER_WITHOUT_CERTIFICATE,
+  reportOnce,
+  TlsAcceptor,
+  type TlsHandshakeCallbacks,
+  type TlsHandshaker,
+  type TlsPeer,
+} from "./tls-handshake.ts";
 
 /**
  * An agent's TLS certificate, trusted CAs and protocol settings. Certificates and keys are in PEM
@@ -34,37 +39,17 @@ export interface TlsContextOptions {
   readonly clusterAuthorities?: readonly Uint8Array[];
 }
 
-/** The peer's identity, taken from its certificate. */
-export interface TlsPeer {
-  /** The certificate's common name, or empty if the peer presented no certificate. */
-  readonly name: string;
-  /** Why the certificate is not trusted, or `undefined` if it is. */
-  readonly verifyError: string | undefined;
-  /** Start of the certificate's validity, in milliseconds since 1970. */
-  readonly validFrom?: number;
-  /** Reports whether the certificate is valid for this DNS name. */
-  isFor(name: string): boolean;
-}
-
-/** Handshake callbacks. Exactly one of them is called, once. */
-export interface TlsHandshakeCallbacks {
-  onSecure(socket: TLSSocket, peer: TlsPeer): void;
-  onFailed(error: Error): void;
-}
-
 /**
  * Upgrades connections to TLS, as client or server. The context reports whether the peer's
  * certificate is valid, but never closes the connection. That is left to the caller, which can
  * first send the peer a reason. A context is immutable, so create a new one when certificates
  * change.
  */
-export class TlsContext {
+export class TlsContext implements TlsHandshaker {
   readonly canAccept: boolean;
   readonly #secureContext: ReturnType<typeof createSecureContext>;
-  readonly #server: Server;
+  readonly #acceptor: TlsAcceptor;
   readonly #grace: ExpiryGracePolicy;
-  /** Server-side handshakes in progress, keyed by the connection's endpoints. */
-  readonly #pending = new Map<string, TlsHandshakeCallbacks>();
 
   /** Throws an error with code `config` if the certificate or key is unusable. */
   constructor({
@@ -99,34 +84,15 @@ export class TlsContext {
       authorities: clusterAuthorities.map((ca) => new X509Certificate(ca)),
     };
     this.canAccept = own !== undefined;
-    // This server never listens. It is handed connections that have started a TLS handshake.
-    this.#server = new Server({ ...options, requestCert: true, rejectUnauthorized: false });
-    replaceSecureContext(this.#server, this.#secureContext);
-    this.#server.on("secureConnection", (socket) =>
-      this.#take(socket)?.onSecure(socket, identifyPeer(socket, this.#grace)),
-    );
-    this.#server.on("tlsClientError", (error, socket) =>
-      this.#take(socket)?.onFailed(handshakeError(error)),
-    );
+    const server = new Server({ ...options, requestCert: true, rejectUnauthorized: false });
+    replaceSecureContext(server, this.#secureContext);
+    this.#acceptor = new TlsAcceptor(server, (socket) => identifyPeer(socket, this.#grace));
   }
 
-  /**
-   * Performs the server side of the handshake. The caller must first unshift any bytes it has
-   * already read.
-   */
   handshakeAsServer(tcp: Socket, outcome: TlsHandshakeCallbacks): void {
-    const key = getConnectionKey(tcp);
-    const reported = reportOnce(tcp, outcome);
-    this.#pending.set(key, reported);
-    tcp.once("close", () => {
-      setImmediate(() => {
-        if (this.#pending.get(key) === reported) this.#pending.delete(key);
-      });
-    });
-    this.#server.emit("connection", tcp);
+    this.#acceptor.accept(tcp, outcome);
   }
 
-  /** Performs the client side of the handshake. */
   handshakeAsClient(tcp: Socket, serverName: string, outcome: TlsHandshakeCallbacks): void {
     const { onSecure, onFailed } = reportOnce(tcp, outcome);
     const socket = connect({
@@ -137,45 +103,9 @@ export class TlsContext {
       // Disable Node's host name check, because its failure would hide other verification errors.
       checkServerIdentity: () => undefined,
     });
-    socket.on("error", (error) => onFailed(handshakeError(error)));
+    socket.on("error", (error) => onFailed(createHandshakeError(error)));
     socket.once("secureConnect", () => onSecure(socket, identifyPeer(socket, this.#grace)));
   }
-
-  #take(socket: TLSSocket): TlsHandshakeCallbacks | undefined {
-    const key = getConnectionKey(socket);
-    const outcome = this.#pending.get(key);
-    this.#pending.delete(key);
-    return outcome;
-  }
-}
-
-/**
- * Wraps the callbacks so that exactly one is called, even if the connection closes without a TLS
- * event.
- */
-function reportOnce(tcp: Socket, outcome: TlsHandshakeCallbacks): TlsHandshakeCallbacks {
-  let reported = false;
-  const once = (report: () => void): void => {
-    if (!reported) {
-      reported = true;
-      report();
-    }
-  };
-  const guarded: TlsHandshakeCallbacks = {
-    onSecure: (socket, peer) => once(() => outcome.onSecure(socket, peer)),
-    onFailed: (error) => once(() => outcome.onFailed(error)),
-  };
-  // Defer by one tick, because a more specific TLS error arrives after the TCP close event.
-  tcp.once("close", () =>
-    setImmediate(() =>
-      guarded.onFailed(new KvorumError("unavailable", "TLS handshake failed: connection closed")),
-    ),
-  );
-  return guarded;
-}
-
-function getConnectionKey({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
-  return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }
 
 interface ExpiryGracePolicy {
@@ -202,8 +132,7 @@ function isExcusedFromDates(
 
 function identifyPeer(socket: TLSSocket, grace: ExpiryGracePolicy): TlsPeer {
   const leaf = socket.getPeerX509Certificate();
-  if (leaf === undefined)
-    return { name: "", verifyError: "it shows no certificate", isFor: () => false };
+  if (leaf === undefined) return PEER_WITHOUT_CERTIFICATE;
   return {
     name: /^CN=(.*)$/m.exec(leaf.subject)?.[1] ?? leaf.subjectAltName ?? leaf.serialNumber,
     verifyError: isExcusedFromDates(socket, leaf, grace)
@@ -212,12 +141,6 @@ function identifyPeer(socket: TLSSocket, grace: ExpiryGracePolicy): TlsPeer {
     validFrom: Date.parse(leaf.validFrom),
     isFor: (name) => leaf.checkHost(name) !== undefined,
   };
-}
-
-function handshakeError(error: Error): KvorumError {
-  return new KvorumError("unavailable", `TLS handshake failed: ${describeHandshakeError(error)}`, {
-    cause: error,
-  });
 }
 
 function describeKeyPairError(error: unknown): string {

@@ -7,22 +7,49 @@ interface ByteChunkStream {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
+/** The HTTP header with the `fileKey` of a saved snapshot. */
+export const SNAPSHOT_KEY_HEADER = "X-Kvorum-File-Key";
+/** The HTTP header with the `notes` of a restore, as percent-encoded lines. */
+export const RESTORE_NOTES_HEADER = "X-Kvorum-Notes";
+
+interface SnapshotCaller {
+  /**
+   * Set if the caller is no administrator. It may then neither save nor restore workloads, because
+   * their credentials and specs would let it run programs.
+   */
+  readonly isUnprivileged?: boolean | undefined;
+}
+
 /** Streaming RPCs, whose bodies are too large for one frame. */
 export interface StreamingRpcMethods {
   /** Returns the entire state as a snapshot archive. */
   "Snapshot.Save": {
-    readonly request: { readonly options: ReadOptions };
+    readonly request: SnapshotCaller & {
+      readonly options: ReadOptions;
+      readonly wantsFileKey?: boolean | undefined;
+    };
     readonly response: ByteChunkStream & {
-      readonly meta: Pick<ReadMeta, "index" | "lastContactMs" | "knownLeader">;
+      readonly meta: Pick<ReadMeta, "index" | "lastContactMs" | "knownLeader"> & {
+        /** If requested from an encrypted store: a new key for the caller's file, in base64. */
+        readonly fileKey?: string;
+      };
     };
   };
   "Snapshot.Restore": {
-    readonly request: { readonly options: WriteOptions; readonly body: AsyncIterable<Uint8Array> };
-    /**
-     * Warnings about data that was not restored from a Consul snapshot. The response is `undefined`
-     * for a Kvorum snapshot.
-     */
-    readonly response: { readonly warnings: readonly string[] } | undefined;
+    readonly request: SnapshotCaller & {
+      readonly options: WriteOptions;
+      readonly body: AsyncIterable<Uint8Array>;
+      /** Whether a snapshot of this cluster replaces its ACLs too. */
+      readonly restoresAcls?: boolean | undefined;
+    };
+    readonly response:
+      | {
+          /** What the restore has stopped, forgotten or skipped. */
+          readonly warnings: readonly string[];
+          /** What the restore has kept of the replaced state, and where. */
+          readonly notes?: readonly string[] | undefined;
+        }
+      | undefined;
   };
 }
 

@@ -46,7 +46,22 @@ interface Feature {
 }
 
 const FEATURES = {
-  "restores that keep ACLs": { since: 11 },
+  "restores that keep ACLs": {
+    since: 11,
+    storedFields: {
+      "restore/keep.acls": "omit",
+      "restore/keep.origin": "omit",
+      "clusters/origin": "keep",
+    },
+  },
+  "removals that revoke credentials": {
+    since: 11,
+    storedFields: {
+      "clusters/rejoinedAgents": "keep",
+      "clusters/exposed": "keep",
+      "nodes/wasManager": "keep",
+    },
+  },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export function hasFeature(logVersion: number, name: keyof typeof FEATURES): boolean {

@@ -3,7 +3,13 @@ export type * from "./acl-calls.ts";
 
 export * from "./advertised-addresses.ts";
 export type * from "./agent.ts";
-export { interceptCalls, type RpcBackend, type StreamingRpcMethods } from "./backend.ts";
+export {
+  interceptCalls,
+  RESTORE_NOTES_HEADER,
+  type RpcBackend,
+  SNAPSHOT_KEY_HEADER,
+  type StreamingRpcMethods,
+} from "./backend.ts";
 export { getCaller, SENDING_AGENT } from "./caller.ts";
 export type * from "./catalog.ts";
 export type * from "./changes.ts";
@@ -38,6 +44,7 @@ export * from "./options.ts";
 export * from "./pages.ts";
 export * from "./registration-ids.ts";
 export * from "./removals.ts";
+export * from "./removed-agents.ts";
 export * from "./resource-methods.ts";
 export * from "./resources.ts";
 export * from "./revived-tokens.ts";

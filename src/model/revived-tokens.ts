@@ -5,6 +5,9 @@ import { MANAGEMENT_POLICY_ID } from "./acl.ts";
 /** Auth methods can have issued far more tokens than an operator would read. */
 const MAX_LISTED_TOKENS = 100;
 
+export const KEPT_ACLS_NOTE =
+  "The current ACL tokens, roles and policies stay. To get the earlier ones, use -restore-acls.";
+
 /** For a command that cannot compare the tokens before and after it. */
 export const REVIVED_TOKENS_NOTICE =
   "Any ACL token that was deleted after this data was written is valid again. Check `kvorum acl token list`.";

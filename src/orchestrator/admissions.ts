@@ -1,6 +1,7 @@
 import { type FairQueue, isSameSecret, parseAddress } from "../lib/platform/index.ts";
 import { appendToGroup } from "../lib/util/collections/maps.ts";
 import { KvorumError } from "../lib/util/errors.ts";
+import { addRemovals } from "../model/index.ts";
 import {
   type ClusterRow,
   generateSwarmId,
@@ -321,7 +322,7 @@ function buildNodeDeletion(id: string): WorkloadChange {
   return { table: "nodes", seen: undefined, delete: id };
 }
 
-/** Lifts the ban on removed agents that have rejoined with a token. */
+/** Lifts the ban on removed agents that have rejoined with a token, but not on their old certificates. */
 function unbanAgents(
   { cluster }: WorkloadStateView,
   joined: readonly PendingAdmission[],
@@ -330,13 +331,12 @@ function unbanAgents(
   const removed = Object.entries(cluster?.removedAgents ?? {});
   const left = removed.filter(([id]) => !ids.has(id));
   if (cluster === undefined || left.length === removed.length) return [];
-  return [
-    {
-      table: "clusters",
-      seen: cluster.modifyIndex,
-      put: { ...cluster, removedAgents: Object.fromEntries(left) },
-    },
-  ];
+  const rejoinedAgents = addRemovals(
+    cluster.rejoinedAgents,
+    removed.filter(([id]) => ids.has(id)),
+  );
+  const put = { ...cluster, removedAgents: Object.fromEntries(left), rejoinedAgents };
+  return [{ table: "clusters", seen: cluster.modifyIndex, put }];
 }
 
 async function write(

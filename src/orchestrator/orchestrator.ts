@@ -34,6 +34,7 @@ import {
 import { ControllerManager } from "./controllers.ts";
 import { DeliveryBroker } from "./delivery-broker.ts";
 import { type ControlRunner, createDispatcher, type EngineAdapterFactory } from "./dispatch.ts";
+import { replaceExposedCredentials } from "./exposed-credentials.ts";
 import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { TaskLogBroker } from "./log-broker.ts";
 import { NetworkPolicyPublisher } from "./network-policy/publisher.ts";
@@ -254,6 +255,7 @@ export function createOrchestrator(
 function startNodeControllers(context: OrchestratorContext, term: Scope): void {
   syncNodeRoles(context, term);
   watchCaRotation(context, term);
+  replaceExposedCredentials(context, term);
   watchUnattendedMachines(context, term);
   deleteOrphanedVolumes(context, term);
 }

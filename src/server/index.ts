@@ -10,6 +10,7 @@ export type {
   MemberSource,
   QuotaSettings,
   ServerSettings,
+  SnapshotFiles,
   SuspectedMember,
 } from "./interfaces.ts";
 export { DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";

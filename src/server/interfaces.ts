@@ -193,8 +193,7 @@ export interface ServerOptions {
   /** The auth methods for ACL login. If omitted, login is unavailable. */
   readonly logins?: AuthMethodService | undefined;
   readonly notifications?: NotificationOptions;
-  /** Saves a snapshot in the previous release's format, before an upgrade is finalized. */
-  readonly saveUpgradeSnapshot?: (signal: AbortSignal) => Promise<void>;
+  readonly snapshotFiles?: SnapshotFiles;
   /** Restarts this server without its data, because a majority has other data. */
   readonly refill?: ((reason: string) => void) | undefined;
 }
@@ -219,4 +218,16 @@ export interface HistoryView {
   /** Lists the servers of this server's previous cluster that are not running. */
   listAbsentPeers(): readonly string[];
   handleRecovery(request: MethodRequest<"Status.Recovery">): Promise<unknown>;
+}
+
+/** The snapshots that a server saves in its data directory, and the encryption of such files. */
+export interface SnapshotFiles {
+  /** Saves a snapshot in the previous release's format, before an upgrade is finalized. */
+  saveBeforeUpgrade(signal: AbortSignal): Promise<void>;
+  /** Saves the current state, and returns its path, or `undefined` without a data directory. */
+  saveBeforeRestore(): Promise<string | undefined>;
+  /** Returns a new key for a snapshot file in base64, or `undefined` if the store is plain text. */
+  createFileKey(): string | undefined;
+  /** Decrypts a snapshot file with the store's keys. A plain one passes unchanged. */
+  decrypt(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
 }

@@ -9,7 +9,7 @@ import {
 } from "../model/index.ts";
 import { findRolloutFailure, TASK_CHECK_NAME } from "../model/workload/index.ts";
 import type { ServerContext } from "./context.ts";
-import { Journal } from "./event-log/index.ts";
+import { Journal, withoutValues } from "./event-log/index.ts";
 import type { ServerOptions } from "./interfaces.ts";
 import { JOURNAL_BATCH_DELAY_MS, MAX_JOURNAL_WAIT_MS } from "./limits.ts";
 import type { StateStore } from "./state/index.ts";
@@ -116,7 +116,6 @@ export async function readJournal(
     access.settings.needsKeyList && what.kind === "key" && what.key !== request.key
       ? "list"
       : "read";
-  const query = { ...request, key: request.key };
   const until = clock.now() + Math.min(request.waitMs, MAX_JOURNAL_WAIT_MS);
   for (;;) {
     // Resolve the token again after each wait, in case it was deleted or changed in the meantime.
@@ -125,7 +124,10 @@ export async function readJournal(
       : undefined;
     const isVisible = (what: JournalPayload): boolean =>
       authorizer === undefined || canReadJournalEvent(authorizer, what, keyAccess(what));
-    const page = journal.read(query, isVisible);
+    const found = journal.read({ ...request, key: request.key }, isVisible);
+    // The values in the journal are a key's past, which only its writers may see.
+    const hidesValues = authorizer?.allows("key", request.key ?? "", "write") === false;
+    const page = hidesValues ? { ...found, events: found.events.map(withoutValues) } : found;
     const remainingMs = until - clock.now();
     if (page.events.length > 0 || page.hasGap || remainingMs <= 0) return page;
     await waitForEvent(journal, clock, remainingMs);

@@ -132,7 +132,11 @@ export function createServer(options: ServerOptions): Server {
   const { readFloors } = options;
   const reads = new ReadRouter(context, { forwarder, blocking, streams, readFloors });
   const executions = new PreparedQueryExecutor(context, reads, options.datacenters);
-  const snapshots = new SnapshotEndpoint(leaderDeps, reads, options.spoolDirectory ?? "/tmp");
+  const snapshots = new SnapshotEndpoint(
+    { ...leaderDeps, files: options.snapshotFiles },
+    reads,
+    options.spoolDirectory ?? "/tmp",
+  );
   const dispatcher = new Dispatcher({
     datacenters: options.datacenters,
     leaderDeps,
@@ -183,7 +187,7 @@ function createContext({
   pools,
   logins,
   refill,
-  saveUpgradeSnapshot,
+  snapshotFiles,
 }: ServerOptions): ServerContext {
   const leadership = new LeadershipTracker(raft, platform.clock);
   const { clock } = platform;
@@ -209,7 +213,7 @@ function createContext({
     fetchStats: (server) => fetchPeerStats(context, server),
     isPostponed: (): boolean =>
       isUpgradeHeld(context) || findServerLoss(context).servers.length > 0,
-    saveSnapshot: saveUpgradeSnapshot,
+    saveSnapshot: snapshotFiles?.saveBeforeUpgrade,
   });
   const context: ServerContext = {
     settings,

@@ -177,7 +177,7 @@ export interface TaskRunner {
  * runner adopts them.
  */
 export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskRunner {
-  const { platform, logger, nodeId, port, registrations, deliveries } = options;
+  const { platform, logger, nodeId, port, registrations, deliveries, checkMayRun } = options;
   const { clock, jobs } = platform;
   // Disable the listener limit, because every task that waits for a retry listens to this signal.
   setMaxListeners(0, scope.signal);
@@ -255,11 +255,8 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     reporter,
     removals,
     diskCheck: docker?.diskCheck,
-    requiredMounts,
-    inventory,
-    deliveries,
+    ...{ requiredMounts, inventory, deliveries, checkMayRun },
     ...options.networkHooks,
-    checkMayRun: options.checkMayRun,
     drivers: [containers, processes].filter((driver) => driver !== undefined),
     getDriver,
     ...createTaskServices(scope, options, { taskFiles, containers, getDriver, removals }),
@@ -293,7 +290,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
         engine,
         clients,
         prefetch,
-        checkMayRun: options.checkMayRun,
+        checkMayRun,
         findContainer: find,
         findTarget: () => createStreamTarget(find(), targetOptions),
         logs: (logOptions, signal) => readLogs(find().task, logOptions, signal),

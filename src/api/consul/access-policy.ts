@@ -2,6 +2,8 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { matchesAnySubnet, parseCidr, type Subnet } from "../../lib/util/net/subnet.ts";
 import type { HttpConfig } from "./interfaces.ts";
 
+export const BLOCKED_ENDPOINT_MESSAGE = "Endpoint is blocked by agent configuration";
+
 interface Limits {
   admit(remoteAddress: string | undefined): void;
 }
@@ -28,7 +30,7 @@ export class RequestAccessPolicy {
     const original = path
       .replace(/^\/v1\/changes\/service\//, "/v1/health/service/")
       .replace(/^\/v1\/(expiry|changes)\//, "/v1/")
-      .replace(/^\/v1\/kv-history\/\w+\//, "/v1/kv/");
+      .replace(/^\/v1\/(kv-history\/\w+\/|internal\/ui\/list\/keys$)/, "/v1/kv/");
     return this.#blocked.some((prefix) => path.startsWith(prefix) || original.startsWith(prefix));
   }
 

@@ -5,7 +5,7 @@ import { type MaybeAsync, SyncFuture, toAwaitable } from "../../lib/util/async/m
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { getErrorMessage, isCancellation, KvorumError } from "../../lib/util/errors.ts";
 import { handleRoute } from "./access.ts";
-import type { RequestAccessPolicy } from "./access-policy.ts";
+import { BLOCKED_ENDPOINT_MESSAGE, type RequestAccessPolicy } from "./access-policy.ts";
 import { bufferRequestBody, checkDeclaredBodySize, drainRequestBody } from "./body.ts";
 import { MethodNotAllowedError, toErrorResponse } from "./errors.ts";
 import { redactErrorTokens, redactUrlTokens } from "./redact.ts";
@@ -25,8 +25,7 @@ export async function dispatchApiRequest(
 ): Promise<RouteResponse> {
   try {
     gate.admit(call.source.remoteAddress);
-    if (gate.blocks(call.path))
-      return textResponse(403, "Endpoint is blocked by agent configuration");
+    if (gate.blocks(call.path)) return textResponse(403, BLOCKED_ENDPOINT_MESSAGE);
     const route = endpoint.byMethod.get(call.method) ?? endpoint.fallback;
     if (route === undefined) return handleUnsupportedMethod(endpoint, call);
     if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
@@ -79,8 +78,7 @@ function startBufferedCall(
   gate: RequestAccessPolicy,
 ): MaybeAsync<RouteResponse> {
   gate.admit(call.source.remoteAddress);
-  if (gate.blocks(call.path))
-    return textResponse(403, "Endpoint is blocked by agent configuration");
+  if (gate.blocks(call.path)) return textResponse(403, BLOCKED_ENDPOINT_MESSAGE);
   if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
   return context.writes.runRoute(route.path, call, () => handleRoute(route, call, context));
 }

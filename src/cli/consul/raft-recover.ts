@@ -13,6 +13,7 @@ import { failCommand } from "../command-helpers.ts";
 import { escapeControlCharacters } from "../escape.ts";
 import { describeStoppedServer } from "../recover/target.ts";
 import { runOffline } from "./offline.ts";
+import { RESTORE_ACLS_FLAG } from "./snapshot-file.ts";
 
 export const raftRecoverCommand: Command = {
   usage: "operator raft recover [options] [DATA_DIR]",
@@ -35,6 +36,7 @@ export const raftRecoverCommand: Command = {
       help: "File that contains the data directory's encryption key or the swarm's unlock key.",
     },
     { name: "force", kind: "bool", help: "Accepts a snapshot that lacks writes of this server." },
+    RESTORE_ACLS_FLAG,
     {
       name: "snapshot",
       kind: "string",
@@ -70,7 +72,8 @@ export const raftRecoverCommand: Command = {
       );
       return 1;
     }
-    await server.install(plan, { print: (line) => terminal.print(String(line)) });
+    const rewind = await server.examineRewind(plan, { restoresAcls: flags.bool("restore-acls") });
+    await server.install(plan, { print: (line) => terminal.print(String(line)), rewind });
     const next = snapshot === "" ? "add the others with empty data directories" : "the others";
     terminal.print(`\nDone. Start this server, then ${next}.`);
     terminal.print(

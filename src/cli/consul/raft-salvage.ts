@@ -1,3 +1,4 @@
+import { readMasterKeys } from "../../cluster/storage/index.ts";
 import {
   formatFindings,
   formatTime,
@@ -9,10 +10,11 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import type { Command } from "../command.ts";
 import { escapeControlCharacters } from "../escape.ts";
 import { runOffline } from "./offline.ts";
+import { chooseFileKey, PLAIN_FLAG } from "./snapshot-file.ts";
 
 export const raftSalvageCommand: Command = {
   usage: "operator raft salvage -out=FILE [options] DATA_DIR...",
-  help: "Combines what is intact in the data directories of stopped servers into an unencrypted snapshot, and changes none of them.\nExits with 0 if it has every acknowledged write, and with 2 if something is missing or uncertain.",
+  help: "Combines what is intact in the data directories of stopped servers into a snapshot, and changes none of them.\nThe snapshot is encrypted with the first key of -data-key-file, if there is one.\nExits with 0 if it has every acknowledged write, and with 2 if something is missing or uncertain.",
   flags: [
     {
       name: "data-key-file",
@@ -20,6 +22,7 @@ export const raftSalvageCommand: Command = {
       help: "File with the directories' encryption keys or the swarm's unlock key, one on each line.",
     },
     { name: "out", kind: "string", help: "The snapshot file to create." },
+    PLAIN_FLAG,
     {
       name: "skip-gaps",
       kind: "bool",
@@ -30,13 +33,15 @@ export const raftSalvageCommand: Command = {
     const path = flags.string("out");
     if (path === "")
       throw new BadRequestError("specify -out=FILE, followed by at least one data directory");
+    const keyFile = flags.string("data-key-file");
     const report = await salvage({
       platform,
       directories: flags.rest,
-      keyFile: flags.string("data-key-file"),
+      keyFile,
       skipsGaps: flags.bool("skip-gaps"),
     });
-    await saveStateFile(platform, path, report);
+    const masters = keyFile === "" ? [] : await readMasterKeys(platform.files, keyFile);
+    await saveStateFile(platform, path, report, chooseFileKey(flags, masters));
     for (const line of formatReport(report, path)) terminal.print(escapeControlCharacters(line));
     return isComplete(report) ? 0 : 2;
   }),

@@ -6,11 +6,11 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import type { Command } from "../command.ts";
 import { escapeControlCharacters } from "../escape.ts";
 import { runOffline } from "./offline.ts";
-import { KEY_FILE_FLAG } from "./snapshot-file.ts";
+import { chooseFileKey, KEY_FILE_FLAG, PLAIN_FLAG } from "./snapshot-file.ts";
 
 export const snapshotBuildCommand: Command = {
   usage: "snapshot build -out=FILE [options] BACKUP_DIR...",
-  help: "Builds an unencrypted snapshot from a continuous backup. If each server has its own backup directory, name them all.\nFails if writes before the requested point are missing.",
+  help: "Builds a snapshot from a continuous backup, encrypted with the first key of -key-file if there is one.\nIf each server has its own backup directory, name them all.\nFails if writes before the requested point are missing.",
   flags: [
     {
       name: "at",
@@ -24,21 +24,23 @@ export const snapshotBuildCommand: Command = {
     },
     KEY_FILE_FLAG,
     { name: "out", kind: "string", help: "The snapshot file to create." },
+    PLAIN_FLAG,
   ],
   run: runOffline("Error building snapshot", async (platform, flags, terminal) => {
     const { files } = platform;
     const [path, keyFile] = [flags.string("out"), flags.string("key-file")];
     if (path === "")
       throw new BadRequestError("specify -out=FILE, followed by at least one backup directory");
+    const masters = keyFile === "" ? [] : await readMasterKeys(files, keyFile);
     const built = await buildFromBackups({
       destinations: await Promise.all(
         flags.rest.map((location) => openDestination(location, { platform, env: terminal.env })),
       ),
-      masters: keyFile === "" ? [] : await readMasterKeys(files, keyFile),
+      masters,
       epoch: flags.string("epoch").toLowerCase(),
       at: parsePoint(flags.string("at")),
     });
-    await saveStateFile(platform, path, built);
+    await saveStateFile(platform, path, built, chooseFileKey(flags, masters));
     const { state, warnings, basePath, timeMs, hasPassedPoint } = built;
     const lines = [
       ...warnings,

@@ -1,5 +1,5 @@
 import { type FileHandle, open, readFile } from "node:fs/promises";
-import { decryptBackup, readMasterKeys } from "../../cluster/storage/index.ts";
+import { decryptBackup, type MasterKey, readMasterKeys } from "../../cluster/storage/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import type { Terminal } from "../command.ts";
@@ -12,17 +12,44 @@ export const KEY_FILE_FLAG: FlagSpec = {
   help: "File with the key of an encrypted backup: the cluster's data_key_file or its unlock key.",
 };
 
+export const PLAIN_FLAG: FlagSpec = {
+  name: "plain",
+  kind: "bool",
+  help: "Saves the snapshot as plain text, even if the store is encrypted.",
+};
+
+export const RESTORE_ACLS_FLAG: FlagSpec = {
+  name: "restore-acls",
+  kind: "bool",
+  help: "Also returns the ACL tokens, roles and policies to their earlier state, which revives revoked permissions.",
+};
+
+export const ENCRYPTED_FILE_NOTE =
+  "The file is encrypted with the store's key. A cluster without that key needs -key-file to restore it";
+
+/** Returns the key for a snapshot that a command builds from data that `masters` decrypt. */
+export function chooseFileKey(
+  flags: FlagSet,
+  masters: readonly MasterKey[],
+): MasterKey | undefined {
+  return flags.bool("plain") ? undefined : masters[0];
+}
+
 /** Reads a snapshot archive from its beginning, decrypting it if necessary. */
 export type SnapshotArchiveOpener = () => AsyncIterable<Uint8Array>;
 
 /**
  * Opens the snapshot named by the FILE argument and passes it to `run`. `isRereadable` is false if
- * the file is a pipe. If the file cannot be read, prints the error and returns exit code 1.
+ * the file is a pipe, and `openStored` does not decrypt it. If the file cannot be read, prints the error and returns exit code 1.
  */
 export async function withSnapshotFile(
   flags: FlagSet,
   terminal: Terminal,
-  run: (openArchive: SnapshotArchiveOpener, isRereadable: boolean) => Promise<number>,
+  run: (
+    openArchive: SnapshotArchiveOpener,
+    isRereadable: boolean,
+    openStored: SnapshotArchiveOpener,
+  ) => Promise<number>,
   path = flags.rest[0] ?? "",
 ): Promise<number> {
   const keyFile = flags.string("key-file");
@@ -34,7 +61,8 @@ export async function withSnapshotFile(
     const opened = await open(path);
     file = opened;
     const isRereadable = (await opened.stat()).isFile();
-    return await run(() => decryptBackup(readChunks(opened, isRereadable), masters), isRereadable);
+    const openStored = (): AsyncIterable<Uint8Array> => readChunks(opened, isRereadable);
+    return await run(() => decryptBackup(openStored(), masters), isRereadable, openStored);
   } catch (error) {
     if (error instanceof KvorumError)
       return failCommand(terminal, `Error verifying snapshot: ${error.message}`);

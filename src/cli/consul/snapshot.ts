@@ -4,11 +4,13 @@ import { dirname, extname } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { type Client, createStatusError } from "../../api/client/index.ts";
+import { decryptWithFileKey, encryptWithFileKey } from "../../cluster/storage/index.ts";
 import { DiskSpaceGuard, getDiskReserveBytes, measureDiskSpace } from "../../lib/platform/index.ts";
 import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
+import { RESTORE_NOTES_HEADER, SNAPSHOT_KEY_HEADER } from "../../model/index.ts";
 import { exportConsulSnapshot } from "../../server/consul-snapshot/index.ts";
 import { type ArchiveHeader, inspectArchive } from "../../server/snapshot-archive/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
@@ -16,13 +18,19 @@ import { describeRestoredTokens, listAclTokens } from "../backups/restored-token
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import { escapeControlCharacters } from "../escape.ts";
-import { KEY_FILE_FLAG, withSnapshotFile } from "./snapshot-file.ts";
+import {
+  ENCRYPTED_FILE_NOTE,
+  KEY_FILE_FLAG,
+  PLAIN_FLAG,
+  RESTORE_ACLS_FLAG,
+  withSnapshotFile,
+} from "./snapshot-file.ts";
 
 const FILE_NAME_PARTS = ["version", "dc", "node", "status"];
 
 export const snapshotSaveCommand: Command = {
   usage: "snapshot save [options] FILE",
-  help: "Saves a point-in-time snapshot of the store. The snapshot is verified before it is moved to FILE.",
+  help: "Saves a point-in-time snapshot of the store. The snapshot is verified before it is moved to FILE.\nThe snapshot of an encrypted store is encrypted with the same key.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     {
@@ -31,6 +39,7 @@ export const snapshotSaveCommand: Command = {
       help: "Comma-separated details to add to the file name: version, dc, node and status.",
     },
     { name: "format", kind: "string", help: "File format: kvorum (the default) or consul." },
+    PLAIN_FLAG,
   ],
   async run(flags, terminal) {
     const [path = ""] = flags.rest;
@@ -46,7 +55,10 @@ export const snapshotSaveCommand: Command = {
       );
     return withApiClient(
       { flags, terminal, errorPrefix: "Error saving snapshot" },
-      async (client) => save(client, await appendToFileName(client, path, parts), format, terminal),
+      async (client) => {
+        const target = await appendToFileName(client, path, parts);
+        return save(client, target, { format, isPlain: flags.bool("plain") }, terminal);
+      },
     );
   },
 };
@@ -54,7 +66,7 @@ export const snapshotSaveCommand: Command = {
 async function save(
   client: Client,
   path: string,
-  format: "kvorum" | "consul",
+  { format, isPlain }: { readonly format: "kvorum" | "consul"; readonly isPlain: boolean },
   terminal: Terminal,
 ): Promise<number> {
   const existing = await stat(path).catch(() => undefined);
@@ -68,16 +80,27 @@ async function save(
       terminal,
       `Error saving snapshot: ${path} is not a regular file; to stream a snapshot, use GET /v1/snapshot`,
     );
-  const message = await client.open("GET", "/v1/snapshot", { query: client.readQuery });
+  const query = { ...client.readQuery, ...(!isPlain && { "file-key": "" }) };
+  const message = await client.open("GET", "/v1/snapshot", { query });
   if (message.statusCode !== 200)
     throw createStatusError({
       status: message.statusCode ?? 0,
       body: Buffer.concat(await message.toArray()),
     });
+  const keyHeader = message.headers[SNAPSHOT_KEY_HEADER.toLowerCase()];
+  const fileKey = typeof keyHeader === "string" ? Buffer.from(keyHeader, "base64") : undefined;
+  if (fileKey !== undefined && format === "consul") {
+    message.destroy();
+    return failCommand(
+      terminal,
+      "Error saving snapshot: the store is encrypted, but Consul reads only plain text. Add -plain to save its secrets that way",
+    );
+  }
   const exported = format === "consul" ? await exportConsulSnapshot(message) : undefined;
   const unverified = `${path}.unverified.tmp${process.pid}`;
   try {
-    await writeSynced(exported?.chunks ?? message, unverified);
+    const chunks = exported?.chunks ?? message;
+    await writeSynced(fileKey ? encryptWithFileKey(chunks, fileKey) : chunks, unverified);
   } catch (error) {
     await rm(unverified, { force: true });
     return failCommand(
@@ -87,7 +110,8 @@ async function save(
   }
   let header: ArchiveHeader;
   try {
-    header = await inspectArchive(createReadStream(unverified));
+    const written = createReadStream(unverified);
+    header = await inspectArchive(fileKey ? decryptWithFileKey(written, fileKey) : written);
   } catch (error) {
     await rm(unverified, { force: true });
     return failCommand(terminal, `Error verifying snapshot file: ${getErrorMessage(error)}`);
@@ -103,20 +127,23 @@ async function save(
   }
   for (const loss of exported?.losses ?? []) terminal.print(escapeControlCharacters(loss.message));
   terminal.print(`Saved and verified snapshot to index ${header.index}`);
+  if (fileKey !== undefined) terminal.error(ENCRYPTED_FILE_NOTE);
   return 0;
 }
 
 export const snapshotRestoreCommand: Command = {
   usage: "snapshot restore [options] FILE",
-  help: "Replaces the store with a snapshot of Kvorum or Consul. All writes made after the snapshot are lost. The cluster keeps its nodes, CA, join tokens and unlock key.",
+  help: "Replaces the store with a snapshot of Kvorum or Consul. All writes made after the snapshot are lost. The cluster keeps its nodes, CA, join tokens and unlock key,\nand its ACLs if the snapshot is its own. The leader first saves the replaced state in its data directory.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  flags: [KEY_FILE_FLAG],
+  flags: [KEY_FILE_FLAG, RESTORE_ACLS_FLAG],
   run: (flags, terminal) =>
-    withSnapshotFile(flags, terminal, async (openArchive, isRereadable) => {
+    withSnapshotFile(flags, terminal, async (openArchive, isRereadable, openStored) => {
+      // Without a key file, the leader decrypts the snapshot with its own key.
+      const open = flags.string("key-file") === "" ? openStored : openArchive;
       // A wrong key or a damaged encrypted file is reported before the upload starts.
-      if (isRereadable) for await (const _ of openArchive());
+      if (isRereadable) for await (const _ of open());
       return withApiClient({ flags, terminal, errorPrefix: "Error restoring snapshot" }, (client) =>
-        restore(client, openArchive(), terminal),
+        restore(client, open(), flags.bool("restore-acls"), terminal),
       );
     }),
 };
@@ -124,16 +151,24 @@ export const snapshotRestoreCommand: Command = {
 async function restore(
   client: Client,
   archive: AsyncIterable<Uint8Array>,
+  restoresAcls: boolean,
   terminal: Terminal,
 ): Promise<number> {
   const tokens = await listAclTokens(client);
-  const { body } = await client.ask("PUT", "/v1/snapshot", { body: Readable.from(archive) });
+  const { body, headers } = await client.ask("PUT", "/v1/snapshot", {
+    body: Readable.from(archive),
+    query: restoresAcls ? { "restore-acls": "true" } : {},
+  });
   const report = body.length === 0 ? null : parseJson(body.toString("utf8"));
   const warnings = isJsonObject(report) ? report["Warnings"] : undefined;
   for (const warning of isJsonArray(warnings) ? warnings : [])
     terminal.print(escapeControlCharacters(String(warning)));
   terminal.print("Restored snapshot");
-  for (const line of await describeRestoredTokens(client, tokens))
+  const notes = decodeURIComponent(String(headers[RESTORE_NOTES_HEADER.toLowerCase()] ?? ""));
+  for (const line of [
+    ...(notes.match(/.+/g) ?? []),
+    ...(await describeRestoredTokens(client, tokens)),
+  ])
     terminal.error(escapeControlCharacters(line));
   return 0;
 }

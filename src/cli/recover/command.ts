@@ -26,6 +26,7 @@ import {
 import { BadRequestError, ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
 import type { Command, Terminal } from "../command.ts";
 import { runOffline } from "../consul/offline.ts";
+import { chooseFileKey, PLAIN_FLAG, RESTORE_ACLS_FLAG } from "../consul/snapshot-file.ts";
 import { escapeControlCharacters } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
 import { formatColumns } from "../table.ts";
@@ -91,8 +92,10 @@ export const recoverCommand: Command = {
     {
       name: "out",
       kind: "string",
-      help: "Only saves an unencrypted snapshot, from this server's files, the backup and -from.",
+      help: "Only saves a snapshot, from this server's files, the backup and -from.",
     },
+    PLAIN_FLAG,
+    RESTORE_ACLS_FLAG,
     { name: "yes", kind: "bool", help: "Carries out the plan." },
   ],
   run: runOffline("Error recovering", async (platform, flags, terminal) => {
@@ -102,7 +105,7 @@ export const recoverCommand: Command = {
     const { directory } = settings;
     if (flags.has("out") || !(await waitForServer(platform, directory))) {
       const options = await describeStoppedServer(platform, terminal, settings);
-      if (flags.has("out")) return saveSnapshot(options, flags.string("out"), request, reporter);
+      if (flags.has("out")) return saveSnapshot(options, flags, request, reporter);
       return EXIT_CODES[await recoverStoppedServer(options, request, reporter)];
     }
     for (const name of ["address", "data-key-file"].filter((each) => flags.has(each)))
@@ -126,6 +129,7 @@ function parseRequest(flags: FlagSet): RecoveryRequest {
     atMs,
     isConfirmed: flags.bool("yes"),
     isForced: flags.bool("force"),
+    restoresAcls: flags.bool("restore-acls"),
   };
 }
 
@@ -164,7 +168,7 @@ async function waitForServer({ files, clock }: RealPlatform, directory: string):
 
 async function saveSnapshot(
   options: StoppedServerOptions,
-  path: string,
+  flags: FlagSet,
   request: RecoveryRequest,
   reporter: Reporter,
 ): Promise<number> {
@@ -181,7 +185,9 @@ async function saveSnapshot(
   }
   const { trace } = plan;
   const state = await trace.build();
-  await saveStateFile(options.access, path, { ...trace, state });
+  const path = flags.string("out");
+  const master = chooseFileKey(flags, options.access.masters);
+  await saveStateFile(options.access, path, { ...trace, state }, master);
   reporter.print(
     ...survey.unseen.map(({ name, reason }) => `Could not examine ${name}: ${reason}`),
     ...formatFindings(trace),

@@ -6,13 +6,6 @@ import type { ConnectionPurpose, HelloMessage } from "./hello.ts";
 import type { RpcMetrics } from "./metrics.ts";
 import type { RpcAdmission, RpcTlsConfig } from "./security.ts";
 
-/** The target of an outgoing connection. */
-export interface DialTarget {
-  readonly address: string;
-  readonly purpose: ConnectionPurpose;
-  readonly datacenter: string;
-}
-
 /** The services that a link needs from its owner. */
 export interface RpcConnectionOwner<L> {
   readonly clock: Clock;

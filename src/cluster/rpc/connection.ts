@@ -13,7 +13,7 @@ import type { NodeId } from "../../lib/util/ids.ts";
 import type { MethodName, StreamingRpcMethods } from "../../model/index.ts";
 import { unpackRaftMessage } from "./compact/raft.ts";
 import { ConnectionDrainer } from "./connection-drainer.ts";
-import type { DialTarget, RpcConnectionOwner } from "./connection-owner.ts";
+import type { RpcConnectionOwner } from "./connection-owner.ts";
 import type { Deadline } from "./deadlines.ts";
 import {
   dispatchDataFrame,
@@ -25,6 +25,7 @@ import { FrameReader } from "./frame-reader.ts";
 import { FRAME_KIND } from "./frames.ts";
 import {
   type ConnectionPurpose,
+  type DialTarget,
   decodeHello,
   encodeHello,
   type HelloMessage,

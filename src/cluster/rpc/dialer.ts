@@ -1,7 +1,7 @@
 import type { Connection, Platform } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { RpcConnection } from "./connection.ts";
-import type { DialTarget } from "./connection-owner.ts";
+import type { DialTarget } from "./hello.ts";
 import * as limits from "./limits.ts";
 import type { RpcOptions } from "./options.ts";
 

@@ -16,6 +16,13 @@ const RPC_PROTOCOL_VERSION = 1;
  */
 export type ConnectionPurpose = "cluster" | "client" | "datacenter";
 
+/** The target of an outgoing connection. */
+export interface DialTarget {
+  readonly address: string;
+  readonly purpose: ConnectionPurpose;
+  readonly datacenter: string;
+}
+
 /** The handshake message, which both ends send first to identify themselves. */
 export interface HelloMessage {
   readonly purpose: ConnectionPurpose;

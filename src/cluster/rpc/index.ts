@@ -1,5 +1,5 @@
-export type { DialTarget } from "./connection-owner.ts";
 export { type Deadline, DeadlineScheduler } from "./deadlines.ts";
+export type { DialTarget } from "./hello.ts";
 export { PageTurns } from "./page-turns.ts";
 export { ConnectionLostError } from "./remote-error.ts";
 export { RpcTransport } from "./rpc.ts";

@@ -1,5 +1,6 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import {
+  booleanSchema,
   list,
   optional,
   record,
@@ -52,9 +53,13 @@ type StreamRequest =
 
 const save = record<StreamingRpcMethods["Snapshot.Save"]["request"]>({
   options: readOptionsSchema,
+  isUnprivileged: optional(booleanSchema),
+  wantsFileKey: optional(booleanSchema),
 });
 const restore = record<Omit<StreamingRpcMethods["Snapshot.Restore"]["request"], "body">>({
   options: writeOptionsSchema,
+  isUnprivileged: optional(booleanSchema),
+  restoresAcls: optional(booleanSchema),
 });
 
 /**
@@ -76,5 +81,6 @@ export function decodeStreamRequest(name: unknown, value: unknown): StreamReques
 export const snapshotRestoreResponseSchema = optional(
   record<NonNullable<StreamingRpcMethods["Snapshot.Restore"]["response"]>>({
     warnings: list(stringSchema),
+    notes: optional(list(stringSchema)),
   }),
 );

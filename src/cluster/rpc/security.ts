@@ -1,7 +1,6 @@
 import type { PskContext, TlsContext, TlsPeer } from "../../lib/platform/index.ts";
 import type { RpcBackend } from "../../model/index.ts";
-import type { DialTarget } from "./connection-owner.ts";
-import type { ConnectionPurpose, HelloMessage } from "./hello.ts";
+import type { ConnectionPurpose, DialTarget, HelloMessage } from "./hello.ts";
 
 /**
  * The TLS settings for RPC connections. They follow Consul's `verify_incoming` and related options.

@@ -15,8 +15,6 @@ import { readAroundBadBlocks, readWholeFile } from "./read-errors.ts";
 const PLAIN_FORMAT = 1;
 const ENCRYPTED_FORMAT = 2;
 export const LATEST_DATA_FORMAT_VERSION = 12;
-/** The snapshot in the previous format that a leader saves before it finalizes an upgrade. */
-export const UPGRADE_SNAPSHOT_FILE = "before-upgrade.snap";
 
 export interface DataDirectoryFormat {
   /** The highest log version that data in this directory may have. */

@@ -1,9 +1,15 @@
 export { openDataDirectory } from "./data-directory.ts";
-export { decryptBackup, encryptBackup } from "./encryption/backup-cipher.ts";
+export {
+  createFileKey,
+  decryptBackup,
+  decryptWithFileKey,
+  encryptBackup,
+  encryptWithFileKey,
+} from "./encryption/backup-cipher.ts";
 export { DataEncryption } from "./encryption/data-encryption.ts";
 export { type MasterKey, readMasterKeys } from "./encryption/master-key.ts";
 export { EPOCH_FILE, type EpochRecord, readEpochFile, writeEpochFile } from "./epoch-file.ts";
-export { FormatVersionFile, UPGRADE_SNAPSHOT_FILE } from "./format.ts";
+export { FormatVersionFile } from "./format.ts";
 export { DAMAGED_SETS_RETAINED } from "./limits.ts";
 export { INTERRUPTED_REASON, markForRefill, markReplaced } from "./markers.ts";
 export { openInMemoryStorage } from "./memory.ts";
@@ -28,5 +34,12 @@ export {
 } from "./salvage/read-directory.ts";
 export { readDataKeys } from "./salvage/read-keys.ts";
 export type { FoundSnapshot, SnapshotContent } from "./salvage/read-snapshot.ts";
+export {
+  listRestoreSnapshots,
+  listSavedSnapshots,
+  nameRestoreSnapshot,
+  UPGRADE_SNAPSHOT_FILE,
+  writeSnapshotFile,
+} from "./saved-snapshots.ts";
 export { deleteCoveredSets, listSetAside } from "./set-aside.ts";
 export { checkSmallFiles } from "./small-files.ts";

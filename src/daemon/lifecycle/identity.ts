@@ -58,9 +58,8 @@ export async function renewNodeCertificate(
     const issued = await issueNodeCertificate(getAgentCa(cluster), {
       agentId,
       role,
-      ...getCertificateIssuanceSettings(cluster),
+      ...getCertificateIssuanceSettings(cluster, agentId, clock.wall()),
       datacenter,
-      now: clock.wall(),
     });
     return { ...issued, ...toSignedCertificate(cluster, issued.certificate) };
   }

@@ -2,8 +2,8 @@ import { join } from "node:path";
 import {
   deleteCoveredSets,
   EPOCH_FILE,
+  listSavedSnapshots,
   listSetAside,
-  UPGRADE_SNAPSHOT_FILE,
 } from "../../cluster/storage/index.ts";
 import type { FileSystem, Platform } from "../../lib/platform/index.ts";
 import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
@@ -164,13 +164,19 @@ export class MembershipFile {
     if ((await listSetAside(this.#files, this.#dataDir)).length === 0) return this.deleteRaftData();
     for (const name of await this.#files.list(join(this.#dataDir, "raft")))
       if (name !== "damaged") await this.#remove(join("raft", name));
-    await this.#remove(UPGRADE_SNAPSHOT_FILE);
+    await this.#deleteSavedSnapshots();
   }
 
-  /** Deletes a server's Raft data, and the snapshot of it that an upgrade has saved. */
+  /** Deletes a server's Raft data, and the snapshots of it that upgrades and restores have saved. */
   async deleteRaftData(): Promise<void> {
     await this.#remove("raft");
-    await this.#remove(UPGRADE_SNAPSHOT_FILE);
+    await this.#deleteSavedSnapshots();
+  }
+
+  async #deleteSavedSnapshots(): Promise<void> {
+    if (this.#dataDir === "") return;
+    for (const name of await listSavedSnapshots(this.#files, this.#dataDir))
+      await this.#remove(name);
   }
 
   async #remove(name: string): Promise<void> {

@@ -37,7 +37,7 @@ export function buildConfigOverride(
       skip_leave_on_interrupt: true,
       performance: { leave_drain_time: "0s" },
       autopilot: { server_stabilization_time: "0s", cleanup_dead_servers: false },
-      ...(access === undefined ? {} : { acl: { enable_token_persistence: true } }),
+      ...(access === undefined ? {} : { acl: accessDefaults(access) }),
     },
     settings: {
       ...own,
@@ -52,24 +52,23 @@ export function buildConfigOverride(
   };
 }
 
+function accessDefaults({ needsHost = false }: NodeAclCredentials): ConfigOverride["defaults"] {
+  return { enable_token_persistence: true, enable_host_policy: needsHost };
+}
+
 function accessSettings({
   secretId,
   joinVersion,
   defaultPolicy,
   needsKeyList,
-  needsHost,
 }: NodeAclCredentials): ConfigOverride["settings"] {
   // Only the bootstrap node has an empty `joinVersion`. Its token is also configured as the master
   // token, which the first leader installs.
   const tokens = joinVersion === "" ? { agent: secretId, master: secretId } : { agent: secretId };
-  // Never override `enable_host_policy` with false. The agent's own configuration may enable the
-  // policy even if the cluster had it disabled when this node joined.
-  const host = needsHost === true ? { enable_host_policy: true } : {};
   return {
     enabled: true,
     default_policy: defaultPolicy,
     enable_key_list_policy: needsKeyList,
-    ...host,
     tokens,
   };
 }

@@ -18,14 +18,13 @@ import {
   createUpgradeHold,
   getEntryLogVersion,
   getSnapshotClusterVersion,
-  type ReplacedState,
   recordDroppedVoters,
 } from "../../server/state/index.ts";
 import { toComparedLog } from "./histories.ts";
 import type { InstallPlan } from "./plan.ts";
 import { LOCK_NOTICE, mayLoseWrites, needsUpgradeHold } from "./precautions.ts";
 import type { Reporter } from "./report.ts";
-import { type CurrentTokens, describeRevivedTokens } from "./revived-tokens.ts";
+import { chooseAcls, describeAcls, type Rewind } from "./rewind.ts";
 import type { Source } from "./sources/source.ts";
 
 export interface InstallTarget extends Partial<Reporter> {
@@ -36,16 +35,16 @@ export interface InstallTarget extends Partial<Reporter> {
   /** The files that the directory holds now. */
   readonly own: Source;
   readonly servers: readonly RaftConfigurationServer[];
-  readonly replaced?: ReplacedState | undefined;
-  /** Whether `replaced` has every acknowledged write, and so shows all locks. */
-  readonly isReplacedComplete?: boolean;
-  readonly currentTokens?: CurrentTokens | undefined;
+  /** Missing unless the plan goes back in time, and the replaced state is at hand. */
+  readonly rewind?: Rewind | undefined;
+  /** Whether the replaced state shows all locks, and the delays of those that have ended. */
+  readonly showsAllLocks?: boolean;
 }
 
 /** Sets a stopped server's files aside, and starts a new epoch. Returns the number of keys. */
 export async function installEpoch(plan: InstallPlan, target: InstallTarget): Promise<number> {
   const { trace, history } = plan;
-  const { directory, encryption, own, servers, replaced } = target;
+  const { directory, encryption, own, servers, rewind } = target;
   const { files } = encryption;
   const platform = { ...target.platform, files };
   await using _lock = await openDataDirectory({ platform, directory, encryption });
@@ -65,6 +64,8 @@ export async function installEpoch(plan: InstallPlan, target: InstallTarget): Pr
   );
   const { epoch = "" } = meta.configuration;
   const state = await trace.build();
+  const replaced = rewind && { ...rewind.replaced, acls: chooseAcls(plan, state, rewind) };
+  const aclNotes = mayLoseWrites(plan, servers) ? describeAcls(plan, state, rewind) : [];
   // Going back in time must not finalize an upgrade.
   const hold = replaced?.state.tables.kv.rows.get(UPGRADE_HOLD_KEY);
   // Servers that are recovered together must build equal states, even if their formats differ.
@@ -73,7 +74,7 @@ export async function installEpoch(plan: InstallPlan, target: InstallTarget): Pr
     : needsUpgradeHold(own) && state.clusterVersion < LOG_VERSION;
   if ((hold !== undefined || isUpgrading) && !state.tables.kv.rows.get(UPGRADE_HOLD_KEY))
     state.tables.kv.put(createUpgradeHold(hold));
-  const mayLoseLocks = mayLoseWrites(plan, servers) && target.isReplacedComplete !== true;
+  const mayLoseLocks = mayLoseWrites(plan, servers) && target.showsAllLocks !== true;
   if (!isRepeated) state.beginEpoch(epoch, meta.index, replaced, mayLoseLocks);
   // An earlier epoch can have had other servers than those that this recovery drops.
   const dropped = (replaced && own.configuration) ?? history.configuration;
@@ -96,8 +97,7 @@ export async function installEpoch(plan: InstallPlan, target: InstallTarget): Pr
     await writeEpochFile(files, directory, { newest: epoch, own: epoch, nodeId: own.log?.nodeId });
   });
   await deletePeersFile(files, directory);
-  if (mayLoseWrites(plan, servers))
-    for (const line of describeRevivedTokens(state, target.currentTokens)) target.print?.(line);
+  for (const line of aclNotes) target.print?.(line);
   if (mayLoseLocks) target.print?.(LOCK_NOTICE);
   return state.tables.kv.rows.size;
 }

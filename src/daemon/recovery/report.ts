@@ -27,6 +27,8 @@ export interface RecoveryRequest
   /** Additional data directories, backups and snapshot files. */
   readonly from: readonly string[];
   readonly isConfirmed: boolean;
+  /** Whether going back in time applies to the ACLs too. */
+  readonly restoresAcls?: boolean | undefined;
 }
 
 export interface Reporter {

@@ -1,4 +1,5 @@
 import type { RaftConfiguration } from "../../cluster/raft/index.ts";
+import { decryptBackup, encryptBackup, type MasterKey } from "../../cluster/storage/index.ts";
 import type { Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
@@ -16,11 +17,12 @@ export interface OfflineState {
   readonly hasGaps?: boolean;
 }
 
-/** Writes the state as an unencrypted snapshot file, and reads it back. Never replaces a file. */
+/** Writes the state as a snapshot file, encrypted with `master`, and reads it back. Never replaces a file. */
 export async function saveStateFile(
   { files, clock }: Pick<Platform, "files" | "clock">,
   path: string,
   { state, term, configuration, hasGaps }: OfflineState,
+  master?: MasterKey,
 ): Promise<void> {
   if ((await files.size(path)) !== undefined)
     throw new KvorumError("conflict", `"${path}" exists already. Choose another name`);
@@ -39,10 +41,11 @@ export async function saveStateFile(
   const partial = `${path}.partial`;
   const file = await files.create(partial);
   try {
-    for await (const chunk of writeArchive({ meta, id, sizeBytes, chunks: snapshot.chunks() }))
+    const archive = writeArchive({ meta, id, sizeBytes, chunks: snapshot.chunks() });
+    for await (const chunk of master ? encryptBackup(archive, master) : archive)
       await file.write(chunk);
     await file.sync();
-    await inspectArchive(readFileChunks(files, partial));
+    await inspectArchive(decryptBackup(readFileChunks(files, partial), master ? [master] : []));
     await files.rename(partial, path);
   } finally {
     await file.close();

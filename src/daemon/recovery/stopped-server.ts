@@ -15,7 +15,7 @@ import {
   type RecoveryRequest,
   type Reporter,
 } from "./report.ts";
-import { isRewind, previewRevivedTokens, readCurrentTokens } from "./revived-tokens.ts";
+import { isRewind, previewAcls, type Rewind, readRewind } from "./rewind.ts";
 import { examineDirectory, inferLogVersion } from "./sources/directory.ts";
 import { examineLocations, isBackupGrowing, type LocationAccess } from "./sources/locations.ts";
 import { joinSurveys, type Source, type Survey } from "./sources/source.ts";
@@ -113,10 +113,19 @@ export class StoppedServer {
     });
   }
 
+  /** Returns the state that a plan replaces, if it goes back in time and that state is readable. */
+  async examineRewind(
+    plan: InstallPlan,
+    options: Parameters<typeof readRewind>[2],
+    survey = this.survey,
+  ): Promise<Rewind | undefined> {
+    return isRewind(plan, this.own) ? readRewind(survey, this.own, options) : undefined;
+  }
+
   /** Carries out a plan, and returns the number of keys. */
   async install(
     plan: InstallPlan,
-    options?: Pick<InstallTarget, keyof Reporter | "currentTokens">,
+    options?: Pick<InstallTarget, keyof Reporter | "rewind">,
   ): Promise<number> {
     const { platform, directory, keyFile } = this.#options;
     const servers = [this.describeSelf(plan)];
@@ -178,14 +187,14 @@ export async function recoverStoppedServer(
   });
   const outcome = findReasonToStop(plan, request);
   const rewinds = plan.kind === "install" && isRewind(plan, server.own);
-  const currentTokens = rewinds
-    ? await readCurrentTokens(survey, server.own, reporter.onProgress)
+  const rewind = rewinds
+    ? await server.examineRewind(plan, { ...reporter, restoresAcls: request.restoresAcls }, survey)
     : undefined;
   const isPreview = rewinds && outcome !== undefined;
-  const notes = isPreview ? await previewRevivedTokens(plan, currentTokens) : [];
+  const notes = isPreview ? await previewAcls(plan, rewind) : [];
   await printPlan(reporter, survey, plan, request, notes);
   if (outcome !== undefined || plan.kind !== "install") return outcome ?? "unneeded";
-  const keys = await server.install(plan, { ...reporter, currentTokens });
+  const keys = await server.install(plan, { ...reporter, rewind });
   reporter.print("", `Recovered ${keys} keys. Start this server, and then the others.`);
   return "done";
 }

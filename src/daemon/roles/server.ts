@@ -6,7 +6,7 @@ import { markForRefill, readEpochFile } from "../../cluster/storage/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { LOG_VERSION, PREVIOUS_RELEASE } from "../../model/index.ts";
+import { PREVIOUS_RELEASE } from "../../model/index.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import {
   CommandTimers,
@@ -49,9 +49,9 @@ import { type AgentHandle, createAgentHandle, createAgentScope } from "./running
 import { reportCertificateExpiry, reportCertificateFault } from "./self-reports.ts";
 import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
+import { createSnapshotFiles } from "./snapshot-files.ts";
 import { openNodeStorage } from "./storage.ts";
 import { checkUpgradeIsSupported } from "./upgrade-check.ts";
-import { saveUpgradeSnapshot } from "./upgrade-snapshot.ts";
 
 /**
  * Starts a server: storage, RPC port, Raft, gossip, endpoints and HTTP, in that order. They stop in
@@ -91,28 +91,12 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     scope.use(registerRpcCertificateMetrics(security, platform));
     scope.use(authorizePeers(config, { rpc, hub, security }));
     const autoConfigServer = await AutoConfigServer.open(config, platform.clock);
-    scope.use(
-      serveCertificateRequests({
-        config,
-        platform,
-        rpc,
-        security,
-        state: hub.state,
-        autoConfigServer,
-      }),
-    );
+    const signing = { config, platform, rpc, security, state: hub.state, autoConfigServer };
+    scope.use(serveCertificateRequests(signing));
     const raft = scope.use(await startRaftNode(options, { storage, rpc, hub, stopping }));
     stopping.checkpoint();
     const pools = await startPools(options, { id, rpc, hub, raft, admission, scope });
-    const { logVersion = LOG_VERSION } = storage;
-    if (logVersion < LOG_VERSION) {
-      const { servers } = raft.status().configuration;
-      await checkUpgradeIsSupported(
-        { rpc, lan: pools?.lan, clock: platform.clock },
-        servers,
-        logVersion,
-      );
-    }
+    await checkUpgradeIsSupported({ storage, raft, rpc, lan: pools?.lan, clock: platform.clock });
     stopping.checkpoint();
     const reporting = { ...config, clock: platform.clock, jobs: platform.jobs };
     for (const report of [reportCertificateExpiry, reportCertificateFault])
@@ -311,7 +295,7 @@ function buildServer(
     admit: (method) => requestLimiter.admit(method),
     orchestrator,
     logins: createAuthMethods(platform.clock, platform.web),
-    saveUpgradeSnapshot: (signal) => saveUpgradeSnapshot(options, server, signal),
+    snapshotFiles: createSnapshotFiles(options, () => server.saveBackup()),
     notifications: { web: platform.web, directory: config.dataDir },
     ...(pools === undefined || remoteDatacenters === undefined
       ? {}

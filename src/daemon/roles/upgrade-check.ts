@@ -1,16 +1,19 @@
 import type { GossipService } from "../../cluster/gossip/index.ts";
-import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
+import type { RaftNode } from "../../cluster/raft/index.ts";
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
 import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { LOCAL_WRITE, PREVIOUS_RELEASE } from "../../model/index.ts";
+import { LOCAL_WRITE, LOG_VERSION, PREVIOUS_RELEASE } from "../../model/index.ts";
+import type { OpenedStorage } from "./options.ts";
 
 const VERSION_QUERY_TIMEOUT_MS = 5_000;
 const GOSSIP_WAIT_MS = 2_000;
 const GOSSIP_POLL_MS = 25;
 
 interface UpgradeCheckDeps {
+  readonly storage: Pick<OpenedStorage, "logVersion">;
+  readonly raft: Pick<RaftNode, "status">;
   readonly rpc: RpcTransport;
   readonly lan: Pick<GossipService, "encrypted" | "members"> | undefined;
   readonly clock: Clock;
@@ -21,11 +24,11 @@ interface UpgradeCheckDeps {
  * upgrade. The failed start stops an automated upgrade before it takes down a second server.
  * Unreachable servers do not count, so that a cluster can start after all its servers were stopped.
  */
-export async function checkUpgradeIsSupported(
-  { rpc, lan, clock }: UpgradeCheckDeps,
-  servers: readonly RaftConfigurationServer[],
-  ownLogVersion: number,
-): Promise<void> {
+export async function checkUpgradeIsSupported(deps: UpgradeCheckDeps): Promise<void> {
+  const { storage, raft, rpc, lan, clock } = deps;
+  const { logVersion: ownLogVersion = LOG_VERSION } = storage;
+  if (ownLogVersion >= LOG_VERSION) return;
+  const { servers } = raft.status().configuration;
   const peers = servers.filter(({ id }) => id !== rpc.self.id);
   // With a gossip key, only gossip can tell that a server must be dialed without it.
   const deadline = clock.now() + GOSSIP_WAIT_MS;

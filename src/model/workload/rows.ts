@@ -1,4 +1,5 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
+import type { SnapshotOrigin } from "../objects.ts";
 import type { ResourceRow } from "../resources.ts";
 import type { CodedError, CodedMessage, CodedOutcome, StoredCode } from "../stored-explanations.ts";
 import type { AutoscaleRecord } from "./autoscaling.ts";
@@ -50,6 +51,12 @@ export interface ClusterRow extends Row {
    * token to become a node again.
    */
   readonly removedAgents?: Readonly<Record<string, number>>;
+  /** Like `removedAgents`, for those that have rejoined. Their earlier certificates stay revoked. */
+  readonly rejoinedAgents?: Readonly<Record<string, number>>;
+  /** The credentials that a removed manager knows, and that the leader has yet to replace. */
+  readonly exposed?: { readonly ca: boolean; readonly gossipKey: boolean };
+  /** The last snapshot of another cluster that was restored into this one. */
+  readonly origin?: SnapshotOrigin;
   /** Volume locations of removed services, newest first. */
   readonly retainedBindings?: readonly RetainedVolumeBindings[];
   /**
@@ -111,6 +118,8 @@ export type NodeStatusCode = "leaving" | "left" | "stopped";
 
 export interface NodeRow extends Row {
   readonly spec: NodeSpec;
+  /** Set once the node has been demoted. It may have kept a manager's credentials. */
+  readonly wasManager?: boolean;
   /** The row's `modifyIndex` just before the last user update. See `ServiceRow.changedOn`. */
   readonly changedOn?: number;
   /** The agent's name at join time. Its ACL token is bound to this name, even after a rename. */

@@ -81,10 +81,25 @@ export function setClusterRestrictedMode(
 }
 
 /**
+ * Replaces what a removed manager knows: the join secrets at once, the CA as soon as no other
+ * rotation is in progress, and the gossip key through `replaceExposedCredentials`.
+ */
+export async function revokeManagerCredentials(tx: Transaction): Promise<void> {
+  const current = requireCluster(tx.view);
+  const { random } = tx.context.platform;
+  const isRotating = current.rotation !== undefined;
+  tx.put("clusters", {
+    ...omitStoreMetadata(isRotating ? current : await rotateCa(current, tx.now)),
+    joinSecrets: { worker: generateSwarmId(random), manager: generateSwarmId(random) },
+    exposed: { ca: isRotating, gossipKey: true },
+  });
+}
+
+/**
  * Returns the cluster row with a new CA. The old CA cross-signs the new CA, so agents trust the new
  * CA even before they learn of the rotation.
  */
-async function rotateCa(cluster: ClusterRow, now: number): Promise<ClusterRow> {
+export async function rotateCa(cluster: ClusterRow, now: number): Promise<ClusterRow> {
   if (cluster.rotation !== undefined)
     throw new ControlError(
       "rotation-in-progress",

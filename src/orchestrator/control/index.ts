@@ -1,4 +1,4 @@
-export { requireCluster } from "./cluster.ts";
+export { requireCluster, rotateCa } from "./cluster.ts";
 export { createBadRequestError, createNotFoundError } from "./errors.ts";
 export { handleControlRequest } from "./handlers.ts";
 export { createDefaultNetworks } from "./networks/defaults.ts";

@@ -1,3 +1,4 @@
+import { addRemovals } from "../../model/index.ts";
 import type { ControlRequest, NodeRow } from "../../model/workload/index.ts";
 import {
   deriveNodeId,
@@ -6,15 +7,10 @@ import {
   PREVIEW_NODE_VERSION,
 } from "../../server/index.ts";
 import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
+import { revokeManagerCredentials } from "./cluster.ts";
 import { createOutOfSequenceError, createPreconditionError } from "./errors.ts";
 import { findNode, isCurrentVersion, listRows } from "./references.ts";
 import type { Transaction } from "./transaction.ts";
-
-/**
- * Maximum number of banned agents to remember. The oldest entries are evicted, as those agents are
- * likely long gone.
- */
-const MAX_BANNED_AGENTS = 1_000;
 
 /**
  * Raft members by agent ID, including non-voters that are alive. Computed once per response,
@@ -46,7 +42,8 @@ export function updateNode(
     node.changedOn === undefined &&
     node.id === deriveNodeId(node.agentId);
   if (!isPreviewCurrent && !isCurrentVersion(node, version)) throw createOutOfSequenceError();
-  tx.put("nodes", { ...omitStoreMetadata(node), spec, changedOn: node.modifyIndex });
+  const demotion = node.spec.Role === "manager" && spec.Role === "worker" && { wasManager: true };
+  tx.put("nodes", { ...omitStoreMetadata(node), ...demotion, spec, changedOn: node.modifyIndex });
   // A demoted manager normally removes itself from Raft. If it is down, remove it here, or it would
   // count toward the quorum forever.
   if (node.spec.Role === "manager" && spec.Role === "worker" && node.status.state === "down")
@@ -67,10 +64,10 @@ function checkDemotion({ context, view }: Transaction, node: NodeRow): void {
   }
 }
 
-export function removeNode(
+export async function removeNode(
   tx: Transaction,
   { target, force }: ControlRequest<"Node.Remove">,
-): void {
+): Promise<void> {
   const { context, view } = tx;
   const node = findNode(view, target);
   if (node.spec.Role === "manager" && getManagerMembership(context).byAgent.has(node.agentId)) {
@@ -82,6 +79,8 @@ export function removeNode(
     throw createPreconditionError(`node ${node.id} is not down and can't be removed`);
   tx.remove("nodes", node.id);
   banAgent(tx, node);
+  const wasManager = node.wasManager === true || node.spec.Role === "manager";
+  if (wasManager && context.isSwarm === true) await revokeManagerCredentials(tx);
   tx.afterCommit(() => context.removeServer(node.agentId));
 }
 
@@ -95,10 +94,6 @@ function banAgent(tx: Transaction, node: NodeRow): void {
   // If the cluster restricts administrative access, also ban nodes that left gracefully, because
   // they may have kept their certificates.
   if (cluster === undefined || (hasLeftCluster(node) && cluster.restricted !== true)) return;
-  const others = Object.entries(cluster.removedAgents ?? {}).sort(([, a], [, b]) => b - a);
-  const removedAgents = Object.fromEntries([
-    [node.agentId, tx.now],
-    ...others.slice(0, MAX_BANNED_AGENTS - 1),
-  ]);
+  const removedAgents = addRemovals(cluster.removedAgents, [[node.agentId, tx.now]]);
   tx.put("clusters", { ...omitStoreMetadata(cluster), removedAgents });
 }

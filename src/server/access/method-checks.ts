@@ -22,6 +22,7 @@ import {
   requirePermission,
   throwPermissionDenied,
 } from "./authorization.ts";
+import { mayCreateSession, mayWriteNode, mayWriteService } from "./catalog-names.ts";
 import { createKeyNameFilter } from "./key-names.ts";
 import { filterLeaderProblems } from "./leader-problems.ts";
 import { isFromAgent, isReadOfAgent, isReportOfAgent } from "./node-owner.ts";
@@ -101,8 +102,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Session.Create": {
     allowsTasks: true,
-    authorize: ({ authorizer }, { session }) =>
-      requirePermission(authorizer.allows("session", session.node, "write")),
+    authorize: (requester, { session }) =>
+      requirePermission(mayCreateSession(requester, session.node)),
   },
   "Session.Destroy": { allowsTasks: true, authorize: checkSession },
   "Session.Renew": { allowsTasks: true, authorize: checkSession },
@@ -129,11 +130,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Catalog.Deregister": { isPreauthorized: isFromAgent, authorize: authorizeDeregistration },
   "Catalog.Dismiss": {
-    authorize: ({ authorizer, state }, { service }) => {
-      // Names in the catalog ignore case, but ACL rules do not.
-      const name = state.catalog.findLostService(service)?.service ?? service;
-      requirePermission(authorizer.allows("service", name, "write"));
-    },
+    authorize: (requester, { service }) => requirePermission(mayWriteService(requester, service)),
   },
   "Catalog.Datacenters": OPEN,
   "Catalog.Nodes": { filter: filterReadableNodes },
@@ -172,8 +169,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Internal.Node": { filter: (requester, node) => node && filterNodeDump(requester, node) },
   "Internal.Services": { filter: filterReadableInstances },
   "Coordinate.Update": {
-    authorize: ({ authorizer }, { update }) =>
-      requirePermission(authorizer.allows("node", update.node, "write")),
+    authorize: (requester, { update }) => requirePermission(mayWriteNode(requester, update.node)),
   },
   "Coordinate.ListNodes": {
     filter: (requester, coordinates) =>
@@ -283,8 +279,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
       reports.filter(({ node }) => authorizer.allows("agent", node, "read")),
   },
   "Internal.ReportWarnings": {
-    authorize: ({ authorizer }, { node }) =>
-      requirePermission(authorizer.allows("node", node, "write")),
+    authorize: (requester, { node }) => requirePermission(mayWriteNode(requester, node)),
   },
   "Operator.Load": operatorRead,
   "Operator.RaftServers": operatorRead,

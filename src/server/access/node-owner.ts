@@ -5,6 +5,7 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { MethodRequest } from "../../model/index.ts";
 import type { AuthorizationContext } from "./authorization.ts";
+import { mayWriteNode } from "./catalog-names.ts";
 
 type Context = Pick<AuthorizationContext, "tokens" | "state">;
 
@@ -19,12 +20,13 @@ export function isReadOfAgent(
 
 /** Reports whether a write has the token of an agent that may write its node. */
 export function isFromAgent(
-  { tokens }: Context,
+  { tokens, state }: Context,
   { node, nodeToken }: { readonly node: string; readonly nodeToken?: string | undefined },
+  nodeId = "",
 ): boolean {
   if (nodeToken === undefined) return false;
   try {
-    return tokens.authorizer(nodeToken).allows("node", node, "write");
+    return mayWriteNode({ authorizer: tokens.authorizer(nodeToken), state }, node, nodeId);
   } catch (error) {
     // The token of the registration may still be valid.
     if (error instanceof KvorumError && error.code === "permission-denied") return false;
@@ -37,10 +39,7 @@ export function isReportOfAgent(
   context: Context,
   { registration: { node, service }, nodeToken }: MethodRequest<"Catalog.Register">,
 ): boolean {
-  if (nodeToken === undefined) return false;
-  // Names in the catalog ignore case, but ACL rules do not.
-  const name = context.state.catalog.findNodeByNameOrId(node.node)?.node ?? node.node;
-  if (name !== node.node || !isFromAgent(context, { node: name, nodeToken })) return false;
+  if (!isFromAgent(context, { node: node.node, nodeToken }, node.id)) return false;
   if (service === undefined) return true;
   const stored = context.state.catalog.findInstance(node.node, service.id);
   if (stored === undefined) return false;

@@ -1,5 +1,6 @@
 import type { CatalogNode, CatalogRegistration } from "../../model/index.ts";
 import { type AuthorizationContext, requirePermission } from "./authorization.ts";
+import { mayWriteNode, mayWriteService } from "./catalog-names.ts";
 
 /**
  * Authorizes a catalog registration. Node write access is not required if the node is unchanged, so
@@ -9,16 +10,15 @@ export function authorizeRegistration(
   requester: AuthorizationContext,
   { node, skipNodeUpdate, service, checks }: CatalogRegistration,
 ): void {
-  const { authorizer, state } = requester;
-  const existing = state.catalog.findNodeByNameOrId(node.node);
+  const { state } = requester;
+  const existing = state.catalog.findNode(node.node);
   const getServiceName = (id: string): string | undefined =>
     state.catalog.findInstance(node.node, id)?.service;
   if (existing === undefined || (!skipNodeUpdate && hasNodeChanged(existing, node)))
-    requirePermission(authorizer.allows("node", node.node, "write"));
+    requirePermission(mayWriteNode(requester, node.node, node.id));
   const requireServiceWrite = (name: string, id: string): void =>
     requirePermission(
-      authorizer.allows("service", name, "write") ||
-        canRegisterTask(requester, node.node, { id, name }),
+      mayWriteService(requester, name) || canRegisterTask(requester, node.node, { id, name }),
     );
   if (service !== undefined) {
     requireServiceWrite(service.service, service.id);
@@ -26,7 +26,7 @@ export function authorizeRegistration(
     if (before !== undefined) requireServiceWrite(before, service.id);
   }
   for (const { serviceId } of checks) {
-    if (serviceId === "") requirePermission(authorizer.allows("node", node.node, "write"));
+    if (serviceId === "") requirePermission(mayWriteNode(requester, node.node));
     else if (serviceId !== service?.id)
       requireServiceWrite(getServiceName(serviceId) ?? serviceId, serviceId);
   }
@@ -43,16 +43,16 @@ export function authorizeRegistration(
  * caller has write access to the node.
  */
 function canRegisterTask(
-  { authorizer, state }: AuthorizationContext,
+  requester: AuthorizationContext,
   node: string,
   { id, name }: { readonly id: string; readonly name: string },
 ): boolean {
-  const { tasks, nodes } = state.workloads.view();
+  const { tasks, nodes } = requester.state.workloads.view();
   const task = tasks.get(id);
   return (
     task?.serviceName === name &&
     nodes.get(task.nodeId)?.agentName === node &&
-    authorizer.allows("node", node, "write")
+    mayWriteNode(requester, node)
   );
 }
 
@@ -70,20 +70,19 @@ export function authorizeDeregistration(
   requester: AuthorizationContext,
   { node, serviceId = "", checkId = "" }: Deregistration,
 ): void {
-  const { authorizer, state } = requester;
-  if (authorizer.allows("node", node, "write")) return;
+  const { state } = requester;
+  if (mayWriteNode(requester, node)) return;
   const check = checkId === "" ? undefined : state.health.findCheck(node, checkId);
   const owner = serviceId === "" ? (check?.serviceId ?? "") : serviceId;
   const service = state.catalog.findInstance(node, owner);
-  requirePermission(
-    service !== undefined && authorizer.allows("service", service.service, "write"),
-  );
+  requirePermission(service !== undefined && mayWriteService(requester, service.service));
 }
 
 function hasNodeChanged(existing: CatalogNode, requested: CatalogRegistration["node"]): boolean {
   const serialize = (node: CatalogRegistration["node"]): string =>
     JSON.stringify([
       node.id,
+      node.node,
       node.address,
       Object.entries(node.taggedAddresses ?? {}).sort(),
       Object.entries(node.meta ?? {}).sort(),

@@ -13,6 +13,7 @@ import type {
   TxnResult,
 } from "../../model/index.ts";
 import { type AuthorizationContext, requirePermission } from "./authorization.ts";
+import { mayWriteNode, mayWriteService } from "./catalog-names.ts";
 import { authorizeDeregistration } from "./registrations.ts";
 import { canReadNode, canReadService, filterVisibleRows } from "./visible.ts";
 
@@ -58,14 +59,15 @@ export function filterTxnResults(
 }
 
 function checkOp(requester: AuthorizationContext, op: TxnOp): void {
-  const { authorizer } = requester;
   switch (op.kind) {
     case "kv":
       return isKvRead(op.op) ? checkKvRead(requester, op.op) : authorizeKvWrite(requester, op.op);
     case "node":
-      return op.verb === "get"
-        ? undefined
-        : requirePermission(authorizer.allows("node", op.node.node, "write"));
+      if (op.verb === "get") return undefined;
+      // A deletion selects its node by name alone.
+      return requirePermission(
+        mayWriteNode(requester, op.node.node, isDelete(op.verb) ? "" : op.node.id),
+      );
     case "service":
       if (isDelete(op.verb))
         return authorizeDeregistration(requester, {
@@ -100,12 +102,13 @@ function checkKvRead({ authorizer }: AuthorizationContext, read: KvReadOp): void
  * requires write access to that instance's service.
  */
 function checkServiceWrite(
-  { authorizer, state }: AuthorizationContext,
+  requester: AuthorizationContext,
   instance: Pick<ServiceInstance, "node" | "id" | "service">,
 ): void {
+  const { state } = requester;
   const replaced = state.catalog.findInstance(instance.node, instance.id || instance.service);
   for (const { service } of [instance, replaced ?? instance])
-    requirePermission(authorizer.allows("service", service, "write"));
+    requirePermission(mayWriteService(requester, service));
 }
 
 /**
@@ -116,13 +119,12 @@ function checkCheckWrite(
   requester: AuthorizationContext,
   check: Pick<Check, "node" | "checkId" | "serviceId" | "serviceName">,
 ): void {
-  const { authorizer, state } = requester;
-  const replaced = state.health.findCheck(check.node, check.checkId);
+  const replaced = requester.state.health.findCheck(check.node, check.checkId);
   for (const each of [check, replaced ?? check])
     requirePermission(
       each.serviceId === ""
-        ? authorizer.allows("node", each.node, "write")
-        : authorizer.allows("service", getCheckServiceName(requester, each), "write"),
+        ? mayWriteNode(requester, each.node)
+        : mayWriteService(requester, getCheckServiceName(requester, each)),
     );
 }
 

@@ -8,12 +8,14 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
 import { toAsyncIterable, toPageStream } from "../../lib/util/page-stream.ts";
+import type { SnapshotOrigin } from "../../model/index.ts";
 import {
   createUpgradeRequiredError,
   getCaller,
+  KEPT_ACLS_NOTE,
   LOG_VERSION,
   SAFE_TO_REPEAT,
   type StreamingRpcMethods,
@@ -21,6 +23,7 @@ import {
 import { type CallCancellation, createCancelledError } from "../cancel.ts";
 import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
+import type { SnapshotFiles } from "../interfaces.ts";
 import { createAwaitingSnapshotError, isAwaitingSnapshot } from "../leader/initial-snapshot.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import { MAX_RESTORE_CHUNKS_IN_FLIGHT, RESTORE_CHUNK_BYTES } from "../limits.ts";
@@ -35,15 +38,37 @@ import {
   type SnapshotArchive,
   writeArchive,
 } from "../snapshot-archive/index.ts";
-import { inspectSnapshot, measureSnapshot, type StateSnapshot } from "../state/index.ts";
+import {
+  inspectSnapshot,
+  type KeepOptions,
+  measureSnapshot,
+  type StateSnapshot,
+  type StateStore,
+} from "../state/index.ts";
 import { includeUpgradeHold } from "../upgrade/hold.ts";
 import { generateUuid } from "../uuid.ts";
+import {
+  chooseKeptAccess,
+  findCluster,
+  rejectWorkloads,
+} from "../workloads/endpoints/restore-access.ts";
 import { describeRestoreLosses } from "../workloads/endpoints/restore-losses.ts";
 
 interface SnapshotDeps {
   readonly context: ServerContext;
   readonly leaderTasks: LeaderTaskRunner;
   readonly streams: ReadStreamLimiter;
+  readonly files: SnapshotFiles | undefined;
+}
+
+interface RestoreRequest {
+  readonly id: string;
+  /** Accessor ID of the caller's token, or empty. */
+  readonly tokenId: string;
+  readonly isUnprivileged?: boolean | undefined;
+  readonly restoresAcls?: boolean | undefined;
+  /** Whether the replaced state is saved first. */
+  readonly savesState: boolean;
 }
 
 /** Saves and restores snapshots of the entire state. */
@@ -57,9 +82,10 @@ export class SnapshotEndpoint {
   readonly #saves: FairQueue;
   readonly #downloads: FairQueue;
   readonly #streams: ReadStreamLimiter;
+  readonly #files: SnapshotFiles | undefined;
 
   constructor(
-    { context, leaderTasks, streams }: SnapshotDeps,
+    { context, leaderTasks, streams, files }: SnapshotDeps,
     reads: ReadRouter,
     spoolDirectory: string,
   ) {
@@ -67,6 +93,7 @@ export class SnapshotEndpoint {
     this.#duties = leaderTasks;
     this.#reads = reads;
     this.#streams = streams;
+    this.#files = files;
     this.#restores = new FairQueue("backups", context.platform.clock);
     this.#saves = new FairQueue("backups", context.platform.clock);
     this.#downloads = new FairQueue("downloads", context.platform.clock);
@@ -79,7 +106,7 @@ export class SnapshotEndpoint {
    * share of the time slice from large catalog reads.
    */
   async save(
-    { options }: StreamingRpcMethods["Snapshot.Save"]["request"],
+    { options, isUnprivileged, wantsFileKey }: StreamingRpcMethods["Snapshot.Save"]["request"],
     cancel: CallCancellation,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     this.#context.access.checkSnapshots(options.token);
@@ -87,11 +114,12 @@ export class SnapshotEndpoint {
     const permit = await this.#downloads.acquire(request);
     try {
       const { meta, chunks } = await this.#saves.run(request, () =>
-        this.saveUnchecked(options.consistency === "stale", cancel),
+        this.saveUnchecked(options.consistency === "stale", cancel, isUnprivileged),
       );
       const download = this.#streams.hold(permit, toPageStream(chunks));
       cancel.onCancel(() => download[Symbol.dispose]());
-      return { meta, chunks: toAsyncIterable(download) };
+      const fileKey = wantsFileKey === true ? this.#files?.createFileKey() : undefined;
+      return { meta: { ...meta, ...(fileKey && { fileKey }) }, chunks: toAsyncIterable(download) };
     } catch (error) {
       permit[Symbol.dispose]();
       throw error;
@@ -102,10 +130,12 @@ export class SnapshotEndpoint {
   async saveUnchecked(
     isStale: boolean,
     cancel?: CallCancellation,
+    isUnprivileged = false,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     if (isAwaitingSnapshot(this.#context)) throw createAwaitingSnapshotError();
     if (!isStale) await this.#reads.confirmLeadership();
     const { raft, state, platform, logger } = this.#context;
+    if (isUnprivileged) rejectWorkloads(state.tables);
     const { configuration, configurationIndex, term } = raft.status();
     const index = state.lastIndex;
     const { lastContactMs, knownLeader } = this.#reads.contact();
@@ -142,7 +172,7 @@ export class SnapshotEndpoint {
    * have restarted. A cancellation takes effect until the replication starts.
    */
   async restore(
-    { body, options }: StreamingRpcMethods["Snapshot.Restore"]["request"],
+    { body, options, ...choices }: StreamingRpcMethods["Snapshot.Restore"]["request"],
     cancel: CallCancellation,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     this.#context.access.checkSnapshots(options.token);
@@ -156,7 +186,8 @@ export class SnapshotEndpoint {
       if (cancel.fired) throw createCancelledError();
       // An earlier restore may have replaced the tokens.
       access.checkSnapshots(options.token);
-      const report = await this.#restoreArchive(archive, { id, tokenId }, cancel);
+      const restore = { ...choices, id, tokenId, savesState: true };
+      const report = await this.#restoreArchive(archive, restore, cancel);
       await this.#duties.started;
       return report;
     });
@@ -167,25 +198,37 @@ export class SnapshotEndpoint {
     const { files, random } = this.#context.platform;
     const id = generateUuid(random);
     await using archive = await this.#spool(readFileChunks(files, path), id);
-    await this.#restoreArchive(archive, { id, tokenId: "" }, cancel);
+    await this.#restoreArchive(archive, { id, tokenId: "", savesState: false }, cancel);
   }
 
   async #spool(body: AsyncIterable<Uint8Array>, id: string): Promise<SnapshotArchive> {
     const { files } = this.#context.platform;
     await files.makeDirectory(this.#spoolDirectory);
-    return readArchive(body, { files, spoolPath: `${this.#spoolDirectory}/restore-${id}` });
+    const plain = this.#files?.decrypt(body) ?? body;
+    return readArchive(plain, { files, spoolPath: `${this.#spoolDirectory}/restore-${id}` });
   }
 
   async #restoreArchive(
     archive: SnapshotArchive,
-    { id, tokenId }: { readonly id: string; readonly tokenId: string },
+    { id, tokenId, isUnprivileged, restoresAcls = false, savesState }: RestoreRequest,
     cancel: CallCancellation,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
-    const { logger, quota } = this.#context;
+    const { logger, quota, state, access } = this.#context;
+    if (isUnprivileged) rejectWorkloads(state.tables);
     checkStateFormat(archive.header);
     await this.#checkDiskSpace(archive.header);
     await checkSnapshotRestorable(this.#context, archive);
-    using _room = await this.#reserveRoom(archive, cancel);
+    let origin: SnapshotOrigin | undefined;
+    using _room = await this.#reserveRoom(archive, cancel, (tables) => {
+      if (isUnprivileged) rejectWorkloads(tables);
+      const cluster = findCluster(tables.objects.rows);
+      origin ??= cluster && { clusterId: cluster.id, index: archive.header.index };
+    });
+    const keep = { tokenId, ...chooseKeptAccess(this.#context, origin, restoresAcls) };
+    const notes = keep.acls === "current" && access.settings.enabled ? [KEPT_ACLS_NOTE] : [];
+    // A later snapshot would also contain the staged chunks.
+    const savedNote = savesState ? await this.#saveReplacedState() : undefined;
+    if (savedNote !== undefined) notes.push(savedNote);
     const converter = await createConverter(archive.header);
     logger.warn("Restoring a snapshot", {
       id: archive.header.id,
@@ -196,7 +239,7 @@ export class SnapshotEndpoint {
     const limit = quota.memory.getStatus();
     const { services, volumes } = this.#context.state.workloads.view();
     const chunks = converter?.convert(archive.chunks()) ?? archive.chunks();
-    await this.#replicate(id, includeUpgradeHold(this.#context, chunks), tokenId);
+    await this.#replicate(id, includeUpgradeHold(this.#context, chunks), keep);
     logger.info("Snapshot restored", { id: archive.header.id });
     const losses = await new TimeSlicer(this.#context.platform.clock).drive(
       describeRestoreLosses({ services, volumes }, this.#context.state.workloads.view()),
@@ -206,20 +249,35 @@ export class SnapshotEndpoint {
     if (usage.sizeBytes > usage.quotaBytes)
       warnings.push(`The store is full and refuses new data: the ${describeQuotaUsage(usage)}`);
     for (const warning of warnings) logger.warn(warning, { id: archive.header.id });
-    return converter === undefined && warnings.length === 0 ? undefined : { warnings };
+    return { warnings, notes };
+  }
+
+  /** Saves the state that a restore is about to replace, and returns a note on where it is. */
+  async #saveReplacedState(): Promise<string | undefined> {
+    const { settings } = this.#context;
+    const path = await this.#files?.saveBeforeRestore().catch((error: unknown) => {
+      crashOnBug(error);
+      throw wrapError("disk", "Cannot save the state that the restore would replace", error);
+    });
+    return path && `The replaced state is in ${path} on ${settings.nodeName}`;
   }
 
   /**
    * Measures the archive's state and reserves memory for it until the result is disposed of. Throws
    * an error with code `quota` if it does not fit beside the current state on every server.
    */
-  async #reserveRoom(archive: SnapshotArchive, cancel: CallCancellation): Promise<Disposable> {
+  async #reserveRoom(
+    archive: SnapshotArchive,
+    cancel: CallCancellation,
+    inspect: (tables: StateStore["tables"]) => void,
+  ): Promise<Disposable> {
     const { quota, platform } = this.#context;
     const converter = await createConverter(archive.header);
     const bytes = await measureSnapshot(
       splitIntoEntries(converter?.convert(archive.chunks()) ?? archive.chunks()),
       {
         limitBytes: quota.memory.restoreRoomBytes,
+        inspect,
         async pause() {
           await waitForTimeSlice(platform.clock);
           if (cancel.fired) throw createCancelledError();
@@ -243,7 +301,11 @@ export class SnapshotEndpoint {
     await guard.expect(sizeBytes + Math.min(sizeBytes, MAX_LOG_COMPACTION_BYTES));
   }
 
-  async #replicate(id: string, chunks: AsyncIterable<Uint8Array>, tokenId: string): Promise<void> {
+  async #replicate(
+    id: string,
+    chunks: AsyncIterable<Uint8Array>,
+    keep: KeepOptions,
+  ): Promise<void> {
     try {
       unwrapWriteOutcome(
         await propose(this.#context, "restore", { step: "begin", id }, SAFE_TO_REPEAT),
@@ -272,12 +334,7 @@ export class SnapshotEndpoint {
       const commit = propose(
         this.#context,
         "restore",
-        {
-          step: "commit",
-          id,
-          chunks: number,
-          keep: { tokenId: tokenId },
-        },
+        { step: "commit", id, chunks: number, keep },
         SAFE_TO_REPEAT,
       );
       unwrapWriteOutcome(await this.#context.restoreFence.closeDuring(commit));

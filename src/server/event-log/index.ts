@@ -1,1 +1,1 @@
-export { Journal } from "./journal.ts";
+export { Journal, withoutValues } from "./journal.ts";

@@ -174,7 +174,7 @@ function affectsKey(what: JournalPayload, key: string, isExact: boolean): boolea
   return isExact ? what.key === key : what.key.startsWith(key);
 }
 
-function withoutValues(event: JournalEvent): JournalEvent {
+export function withoutValues(event: JournalEvent): JournalEvent {
   return event.what.kind === "key"
     ? { ...event, what: { ...event.what, value: undefined, before: undefined } }
     : event;

@@ -31,7 +31,12 @@ import type { OrchestratorDeps } from "../workloads/endpoints/orchestrator.ts";
 import { findVisibleServiceName } from "../workloads/task-writers.ts";
 import { buildChangeLabel, findFirstIndex, parseWriter } from "./change-label.ts";
 import { ChangeScan } from "./change-scan.ts";
-import { createHiddenValuesError, createTooOldError, findRetainedBelow } from "./errors.ts";
+import {
+  createHiddenValuesError,
+  createPastValueDenial,
+  createTooOldError,
+  findRetainedBelow,
+} from "./errors.ts";
 import { UndoReader } from "./undo.ts";
 import { commitWithRecordRoom, recordProgress } from "./unfinished-writes.ts";
 
@@ -104,6 +109,7 @@ async function readPast<Row>(
     isVisible,
     isHiddenTree,
     showsRecentValues,
+    canSeePast: (key) => authorizer.allows("key", key, "write"),
     findServiceName: (id) => findVisibleServiceName(state, authorizer, id),
   });
   return computePages(deps, request, read(past, isVisible));
@@ -264,6 +270,8 @@ interface PastKeysOptions extends KeySelection {
   readonly findServiceName?: (serviceId: string) => string | undefined;
   /** Whether values from the change log may be shown. */
   readonly showsRecentValues: boolean;
+  /** Whether the caller may see the replaced and deleted values of a key. By default, it may. */
+  readonly canSeePast?: (key: string) => boolean;
 }
 
 export type AbsolutePoint = { readonly index: number } | { readonly timeMs: number };
@@ -272,6 +280,8 @@ export type AbsolutePoint = { readonly index: number } | { readonly timeMs: numb
 export class PastKeys {
   readonly #options: PastKeysOptions;
   readonly #keys: CowTree<KvEntry>;
+  /** The keys as they are now. */
+  readonly #present: CowTree<KvEntry>;
   readonly #records: Iterable<UndoRecord>;
   readonly #showsValues: boolean;
   readonly #retainedBelow: ByteString | undefined;
@@ -282,6 +292,7 @@ export class PastKeys {
     const { records, isDurable } = openUndoLog(state, options, !options.showsRecentValues);
     this.#options = options;
     this.#keys = CowTree.from(state.tables.kv.rows.freeze());
+    this.#present = CowTree.from(state.tables.kv.rows.freeze());
     this.#records = records;
     this.#retainedBelow = findRetainedBelow(state, options.key, options.isVisible);
     this.#showsValues = isDurable || options.showsRecentValues;
@@ -306,7 +317,8 @@ export class PastKeys {
       const isStart = this.#isStart(record);
       const shownKey = isStart ? this.#options.key : key;
       const isSelected = this.#isSelected(shownKey, action === "purge-tree" && !isStart);
-      const entry = isSelected && this.#showsValues ? this.#keys.get(shownKey) : undefined;
+      const stored = isSelected && this.#showsValues ? this.#keys.get(shownKey) : undefined;
+      const entry = stored && this.#mayShow(stored) ? stored : undefined;
       const count = isStart ? 0 : yield* this.#undo(record);
       if (action === "delete-tree") addTreeDeletion(versions, event, count);
       else if (isSelected || isStart) versions.push({ ...event, entry });
@@ -321,10 +333,17 @@ export class PastKeys {
     const entries: KvEntry[] = [];
     for (const [key, entry] of this.#keys.entries(this.#options.key)) {
       if (!selectsKey(this.#options, key)) break;
-      if (this.#isSelected(key)) entries.push(entry);
+      const isSelected = this.#isSelected(key);
+      if (isSelected && !this.#mayShow(entry)) throw createPastValueDenial(entry.key);
+      if (isSelected) entries.push(entry);
       yield;
     }
     return entries;
+  }
+
+  /** A reader that was admitted later must not learn a secret that was replaced before. */
+  #mayShow({ key, value }: KvEntry): boolean {
+    return this.#present.get(key)?.value === value || (this.#options.canSeePast?.(key) ?? true);
   }
 
   *#rewind(point: AbsolutePoint): Generator<void, void> {

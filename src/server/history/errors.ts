@@ -23,6 +23,13 @@ export function createHiddenValuesError(): KvorumError {
   );
 }
 
+export function createPastValueDenial(key: ByteString): KvorumError {
+  return new KvorumError(
+    "permission-denied",
+    `Permission denied: a past value of ${quoteGoBytes(key)} needs write access to that key`,
+  );
+}
+
 export function createTooOldError(
   { action, key, index, timeMs }: KeyEvent,
   retained: ByteString | undefined,

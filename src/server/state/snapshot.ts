@@ -276,6 +276,13 @@ function corruptSnapshotError(reason: string): KvorumError {
   return new KvorumError("corrupt", `Cannot read snapshot: ${reason}`);
 }
 
+interface MeasureOptions {
+  readonly limitBytes: number;
+  readonly pause: () => Promise<void>;
+  /** Called with the rows of each chunk. */
+  readonly inspect?: (tables: StateTables) => void;
+}
+
 /**
  * Returns the `sizeBytes` of the state in a snapshot, holding the rows of only one chunk at a time.
  * Stops as soon as the size exceeds `limitBytes`, and then returns the size so far. Throws
@@ -283,7 +290,7 @@ function corruptSnapshotError(reason: string): KvorumError {
  */
 export async function measureSnapshot(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  { limitBytes, pause }: { readonly limitBytes: number; readonly pause: () => Promise<void> },
+  { limitBytes, pause, inspect }: MeasureOptions,
 ): Promise<number> {
   const tables = new StateTables();
   const empty = tables.save();
@@ -297,6 +304,7 @@ export async function measureSnapshot(
     }
     bytes += tables.sizeBytes;
     for (const staged of loader.staged.splice(0)) bytes += staged.bytes.length;
+    inspect?.(tables);
     tables.rollBack(empty);
     if (bytes + reader.pendingBytes > limitBytes) return bytes + reader.pendingBytes;
     await pause();

@@ -37,7 +37,7 @@ import { readClaim, type WriteClaim } from "./receipts/claim.ts";
 import { REPLAY_RULES } from "./replay-rules.ts";
 import { getRestoreIndex, recordRestore } from "./restore/discarded-indexes.ts";
 import { applyRestoreRules } from "./restore/rules.ts";
-import type { RestoreStep } from "./restore/step.ts";
+import type { KeepOptions, RestoreStep } from "./restore/step.ts";
 import {
   getClusterVersionFromFormat,
   SnapshotLoader,
@@ -76,7 +76,7 @@ export interface CommandObserver {
 }
 
 /** The state of a running cluster that a restore or a recovery replaces at `timeMs`. */
-export interface ReplacedState {
+export interface ReplacedState extends Omit<KeepOptions, "tokenId"> {
   readonly state: StateStore;
   readonly timeMs: number;
   /** The management token to keep, or an empty string. Before log version 2, `undefined`. */
@@ -463,13 +463,15 @@ export class StateStore implements TableReadContext {
     const { tables, epoch, index, raftIndex, restoredIndex } = next;
     let delays: readonly LockDelay[] = [];
     if (replaced !== undefined) {
-      const { state, timeMs, tokenId } = replaced;
+      const { state, timeMs, tokenId, acls, origin } = replaced;
       yield* applyRestoreRules({
         current: state.tables,
         restored: tables,
         index,
         timeMs,
         callerTokenId: tokenId,
+        acls,
+        origin,
         logVersion: this.clusterVersion,
       });
       const lost = yield* listLocksLostInRestore(state.tables, tables);
@@ -583,7 +585,7 @@ export class StateStore implements TableReadContext {
       this.clusterVersion >= REPLAY_RULES.restoreRecord ? snapshotIndex : undefined;
     yield* this.#replaceState(
       { tables, epoch, index, raftIndex, restoredIndex },
-      { state: this, timeMs, tokenId: keep?.tokenId },
+      { ...keep, state: this, timeMs, tokenId: keep?.tokenId },
     );
   }
 

@@ -131,6 +131,8 @@ export interface OrchestratorContext {
   readonly isSwarm?: boolean;
   /** See `ServerSettings.checkMayRunWorkloads`. */
   readonly checkMayRunWorkloads?: (() => void) | undefined;
+  /** Replaces the gossip key on all live members. Rejects if one of them does not confirm a step. */
+  rotateGossipKey?(): Promise<void>;
   /** Returns the current state of all swarm objects. */
   view(): WorkloadStateView;
   /** Reports whether workloads, volumes or node credentials depend on the orchestrator. */

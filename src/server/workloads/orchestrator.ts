@@ -22,6 +22,7 @@ import { SERVER_UNRESPONSIVE_THRESHOLD_MS } from "../limits.ts";
 import { WatchSet } from "../state/index.ts";
 import { isOrchestratorInUse } from "./activation.ts";
 import { commitPlan } from "./commit-plan.ts";
+import { rotateGossipKey } from "./endpoints/gossip-keys.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
 
 const PLANNED_TABLES = WORKLOAD_TABLES.filter((table) => table !== "resources");
@@ -67,6 +68,7 @@ export function createOrchestratorContext(
       const batch = { reports, at: platform.clock.wall(), epoch: state.epoch };
       return unwrapWriteOutcome(await propose(context, "swarm.report", batch, SAFE_TO_REPEAT));
     },
+    rotateGossipKey: () => rotateGossipKey(context),
     isInUse: () => isOrchestratorInUse(state),
     *listLockedKeys() {
       const locked = CowTree.from(state.tables.kv.by.session.freeze());

@@ -47,6 +47,8 @@ function buildClusterSettings(world: World, agent: WorldAgent, random: SimRandom
     }),
     retry_join: servers.filter((server) => server !== agent).map(({ host }) => host),
     retry_interval: "2s",
+    // Without a gossip key, ACLs and workloads need this.
+    serf_lan_allowed_cidrs: ["10.0.0.0/8"],
     ...(!plan.usesDefaults && {
       autopilot: { cleanup_dead_servers: random.chance(0.5), server_stabilization_time: "1s" },
     }),

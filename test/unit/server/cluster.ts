@@ -163,6 +163,8 @@ export function createServerConfig(
     gossip: {
       lan: undefined,
       wan: undefined,
+      allowedNetworks: { lan: [], wan: [] },
+      hostNetworks: [],
       encrypt: "",
       verifyIncoming: true,
       verifyOutgoing: true,

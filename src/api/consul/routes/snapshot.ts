@@ -1,6 +1,12 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { writeJson } from "../../../lib/util/json.ts";
-import { DEFAULT_READ_OPTIONS, type ReadOptions } from "../../../model/index.ts";
+import {
+  DEFAULT_READ_OPTIONS,
+  RESTORE_NOTES_HEADER,
+  type ReadOptions,
+  SNAPSHOT_KEY_HEADER,
+} from "../../../model/index.ts";
+import { isAdministrator } from "../../callers/index.ts";
 import { getTargetDatacenter, parseWriteOptions } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import {
@@ -21,24 +27,43 @@ export const snapshotRoutes: readonly Route[] = [
     parameters: [
       DC,
       queryParam("stale", "presence", "Allow any server to respond, possibly with stale data"),
+      queryParam(
+        "file-key",
+        "presence",
+        `If the store is encrypted, return a key for the caller's file in \`${SNAPSHOT_KEY_HEADER}\``,
+      ),
     ],
     responses: { 200: "A gzipped archive with checksums" },
     async handle(call, context) {
       const { chunks, meta } = await context.backend.saveSnapshot(
-        { options: snapshotOptions(call, context) },
+        {
+          options: snapshotOptions(call, context),
+          ...(call.query.has("file-key") && { wantsFileKey: true }),
+          ...(await describeCaller(call, context)),
+        },
         call.onGone,
       );
-      return bytesResponse("application/x-gzip", { chunks }, buildQueryMetaHeaders(meta));
+      const keyHeader = meta.fileKey === undefined ? [] : [SNAPSHOT_KEY_HEADER, meta.fileKey];
+      const headers = [...buildQueryMetaHeaders(meta), ...keyHeader];
+      return bytesResponse("application/x-gzip", { chunks }, headers);
     },
   },
   {
     method: "PUT",
     path: "/v1/snapshot",
     description: "Replace the cluster state with a snapshot",
-    parameters: [DC],
+    parameters: [
+      DC,
+      queryParam(
+        "restore-acls",
+        "boolean",
+        "Also replace the ACL tokens, roles and policies with those of an earlier snapshot of this cluster",
+      ),
+    ],
     body: {
       kind: "stream",
-      description: "A snapshot archive from GET /v1/snapshot, of Kvorum or Consul",
+      description:
+        "A snapshot archive from GET /v1/snapshot, of Kvorum or Consul. It may be encrypted with the leader's storage key",
     },
     responses: {
       200: "The snapshot was restored. `Warnings` lists any stopped workloads, forgotten volumes and skipped Consul records",
@@ -51,15 +76,31 @@ export const snapshotRoutes: readonly Route[] = [
         {
           options: parseWriteOptions(call, context),
           body: call.stream,
+          ...(["", "true"].includes(call.query.all("restore-acls")[0] ?? "false") && {
+            restoresAcls: true,
+          }),
+          ...(await describeCaller(call, context)),
         },
         call.onGone,
       );
-      return report === undefined
-        ? emptyResponse(200)
-        : jsonResponse(writeJson({ Warnings: report.warnings }));
+      const { warnings = [], notes = [] } = report ?? {};
+      // The notes are in a header, because Consul's clients expect no body.
+      const headers =
+        notes.length === 0 ? [] : [RESTORE_NOTES_HEADER, encodeURIComponent(notes.join("\n"))];
+      return warnings.length === 0
+        ? emptyResponse(200, headers)
+        : jsonResponse(writeJson({ Warnings: warnings }), headers);
     },
   },
 ];
+
+async function describeCaller(
+  { source: { origin } }: HttpApiRequest,
+  { callers }: RouteContext,
+): Promise<{ readonly isUnprivileged?: true }> {
+  if (callers === undefined || origin === undefined) return {};
+  return (await isAdministrator(callers, origin)) ? {} : { isUnprivileged: true };
+}
 
 /**
  * Parses the read options for a snapshot. Unlike other reads, `stale` may be combined with

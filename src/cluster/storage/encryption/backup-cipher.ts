@@ -18,13 +18,27 @@ const HEADER_BYTES = MAGIC.length + NONCE.length + KEY_BYTES + TAG_BYTES;
  */
 const FILE_KEY_NUMBER = 0;
 
-export async function* encryptBackup(
-  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  master: MasterKey,
-): AsyncGenerator<Uint8Array> {
+type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/**
+ * Returns a new file key, followed by its wrapped form. Its holder can write one backup that
+ * `master` decrypts, without knowing `master`.
+ */
+export function createFileKey(master: MasterKey): Buffer {
   const key = randomBytes(KEY_BYTES);
-  const cipher = createCipheriv("aes-256-gcm", key, NONCE);
-  let header = Buffer.concat([MAGIC, wrapKey(master, FILE_KEY_NUMBER, key)]);
+  return Buffer.concat([key, wrapKey(master, FILE_KEY_NUMBER, key)]);
+}
+
+export function encryptBackup(chunks: Chunks, master: MasterKey): AsyncGenerator<Uint8Array> {
+  return encryptWithFileKey(chunks, createFileKey(master));
+}
+
+export async function* encryptWithFileKey(
+  chunks: Chunks,
+  fileKey: Buffer,
+): AsyncGenerator<Uint8Array> {
+  const cipher = createCipheriv("aes-256-gcm", fileKey.subarray(0, KEY_BYTES), NONCE);
+  let header = Buffer.concat([MAGIC, fileKey.subarray(KEY_BYTES)]);
   // Yield the header inside the loop, together with the first chunk. If the caller stopped
   // iterating before the loop had started, the `chunks` iterator would never be closed.
   for await (const chunk of chunks) {
@@ -39,9 +53,21 @@ export async function* encryptBackup(
  * authenticated until the stream has ended. Throws an error with code `config` if no key can
  * decrypt the backup, or `corrupt` if the backup is damaged.
  */
-export async function* decryptBackup(
-  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+export function decryptBackup(
+  chunks: Chunks,
   masters: readonly MasterKey[],
+): AsyncGenerator<Uint8Array> {
+  return decrypt(chunks, (wrapped) => unwrapFileKey(wrapped, masters));
+}
+
+/** Like `decryptBackup`, for the writer of a backup, which knows its file key. */
+export function decryptWithFileKey(chunks: Chunks, fileKey: Buffer): AsyncGenerator<Uint8Array> {
+  return decrypt(chunks, () => fileKey.subarray(0, KEY_BYTES));
+}
+
+async function* decrypt(
+  chunks: Chunks,
+  getKey: (wrapped: Buffer) => Buffer,
 ): AsyncGenerator<Uint8Array> {
   let pending = Buffer.alloc(0);
   let decipher: DecipherGCM | undefined;
@@ -52,7 +78,8 @@ export async function* decryptBackup(
       if (pending.length < HEADER_BYTES) continue;
       isPlain = !pending.subarray(0, MAGIC.length).equals(MAGIC);
       if (!isPlain) {
-        decipher = openFileKey(pending.subarray(MAGIC.length, HEADER_BYTES), masters);
+        const key = getKey(pending.subarray(MAGIC.length, HEADER_BYTES));
+        decipher = createDecipheriv("aes-256-gcm", key, NONCE, { authTagLength: TAG_BYTES });
         pending = pending.subarray(HEADER_BYTES);
       }
     }
@@ -67,15 +94,14 @@ export async function* decryptBackup(
   }
 }
 
-function openFileKey(wrapped: Buffer, masters: readonly MasterKey[]): DecipherGCM {
+function unwrapFileKey(wrapped: Buffer, masters: readonly MasterKey[]): Buffer {
   const key = masters
     .map((master) => unwrapKey(master, FILE_KEY_NUMBER, wrapped))
     .find((unwrapped) => unwrapped !== undefined);
-  if (key !== undefined)
-    return createDecipheriv("aes-256-gcm", key, NONCE, { authTagLength: TAG_BYTES });
+  if (key !== undefined) return key;
   const remedy =
     masters.length === 0
       ? "specify -key-file with the data_key_file or unlock key that the cluster had"
-      : "no key in the key file can decrypt it";
+      : "no key in the key file can decrypt it. Specify -key-file with the key that the cluster had";
   throw new KvorumError("config", `the backup is encrypted: ${remedy}`);
 }

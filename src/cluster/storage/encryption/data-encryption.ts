@@ -4,8 +4,11 @@ import type { FileSystem, Logger, Platform } from "../../../lib/platform/index.t
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { DeferredChanges } from "../deferred-changes.ts";
-import { FormatVersionFile, UPGRADE_SNAPSHOT_FILE } from "../format.ts";
+import { CorruptError } from "../errors.ts";
+import { FormatVersionFile } from "../format.ts";
+import { listSavedSnapshots, reencryptSavedSnapshot } from "../saved-snapshots.ts";
 import { deleteCoveredSets, listSetAside } from "../set-aside.ts";
+import { encryptSetAside } from "./damaged-files.ts";
 import {
   containsEncryptedRecord,
   DataKeyring,
@@ -64,6 +67,8 @@ export class DataEncryption {
   /** The keys of the key file. The first one is in use. */
   #configured: readonly MasterKey[] = [];
   #unlockKey: MasterKey | undefined;
+  /** The keys under which saved snapshots may still be, until the re-encryption is complete. */
+  #replacedMasters: readonly MasterKey[] = [];
   #owned = false;
   #keyChangeError: string | undefined;
   #reencryptionError: string | undefined;
@@ -269,8 +274,9 @@ export class DataEncryption {
       const plain = new Map(this.#plain);
       if (master !== undefined) plain.set(Math.max(0, ...plain.keys()) + 1, randomBytes(32));
       const previous = this.#master;
+      if (previous !== undefined) this.#replacedMasters = [...this.#replacedMasters, previous];
       await this.#store(plain, { holder, master, complete: false });
-      // Damaged files cannot be re-encrypted. `#reencrypt` warns of a set for which this fails.
+      // A set has data keys of its own. `#reencryptCopies` warns of one for which this fails.
       if (master !== undefined)
         for (const { path } of await listSetAside(this.rawFiles, this.#options.directory))
           await rewrapDataKeys(this.rawFiles, path, previous, { holder, master }).catch(crashOnBug);
@@ -343,6 +349,38 @@ export class DataEncryption {
     }
   }
 
+  /** Re-encrypts the earlier copies of the store, which would stay readable without the new key. */
+  async #reencryptCopies(): Promise<void> {
+    const { directory, platform } = this.#options;
+    const { files } = platform;
+    const master = this.#master;
+    const known = [...this.masterKeys, ...this.#replacedMasters];
+    const warn = (path: string): void =>
+      this.#logger.warn(
+        "The new key does not protect these files, because their own key is not known. Keep that key to read them, or delete them",
+        { path },
+      );
+    for (const name of await listSavedSnapshots(files, directory)) {
+      try {
+        await reencryptSavedSnapshot(files, { dataDir: directory, name }, { known, master });
+      } catch (error) {
+        if (!(error instanceof KvorumError) || error.code === "disk") throw error;
+        warn(join(directory, name));
+      }
+    }
+    await deleteCoveredSets(platform, directory, 0);
+    const holder = this.#stored?.holder;
+    if (master === undefined || holder === undefined) return;
+    for (const { path } of await listSetAside(files, directory)) {
+      const isProtected = await encryptSetAside(files, path, { holder, master }).catch(
+        (error: unknown) => {
+          if (!(error instanceof CorruptError)) throw error;
+        },
+      );
+      if (isProtected !== true) warn(path);
+    }
+  }
+
   /** Re-encrypts everything with the current key, then drops the old keys. */
   async #reencrypt(signal: AbortSignal): Promise<void> {
     const { directory, platform } = this.#options;
@@ -352,17 +390,7 @@ export class DataEncryption {
     if (this.#log !== undefined) await this.#log.reencrypt(signal);
     // the log has not been loaded yet
     else if ((await platform.files.list(join(directory, "raft", "log"))).length > 0) return;
-    // These files would otherwise stay readable without a key, or with the replaced one.
-    await platform.files.remove(join(directory, UPGRADE_SNAPSHOT_FILE));
-    await deleteCoveredSets(platform, directory, 0);
-    for (const { path } of await listSetAside(platform.files, directory)) {
-      const stored = await readWrappedDataKeys(platform.files, path).catch(crashOnBug);
-      if (stored?.complete === true && unwrapKeys(stored, this.#master) !== undefined) continue;
-      this.#logger.warn(
-        "The new key does not protect these files, which may have the only copy of some writes. Keep the previous key to read them, or delete them",
-        { path },
-      );
-    }
+    await this.#reencryptCopies();
     const done = this.#queue.then(async () => {
       // Compare the key sets by object identity to detect a change. The key number alone is not
       // enough, because it is 0 again after encryption has been turned on and then off.
@@ -373,6 +401,7 @@ export class DataEncryption {
         master: this.#master,
         complete: true,
       });
+      this.#replacedMasters = [];
       this.#logger.info(
         current === 0
           ? "The data directory is plain text again"

@@ -80,6 +80,10 @@ export class DataKeyring {
     return this.#keys.size === 0;
   }
 
+  has(number: number): boolean {
+    return this.#keys.has(number);
+  }
+
   /** Replaces the key set and selects the key for writing. */
   replace(keys: ReadonlyMap<number, Buffer>, writing: number): void {
     this.#keys = keys;

@@ -8,6 +8,7 @@ import {
 } from "../../../lib/platform/index.ts";
 import { CorruptError } from "../errors.ts";
 import type { FormatVersionFile } from "../format.ts";
+import { reencryptDamagedFile } from "./damaged-files.ts";
 import {
   CIPHERTEXT_BLOCK_BYTES,
   type DataKeyring,
@@ -23,6 +24,7 @@ import {
   isQuarantinedFile,
   isReadableInFormatV2,
   isStaleTempFile,
+  isTornLogCopy,
   listEncryptableFiles,
 } from "./layout.ts";
 
@@ -221,15 +223,19 @@ export class EncryptedFileSystem implements FileSystem {
     }
     const keyNumber = await this.#findKeyNumber(name);
     if (keyNumber === undefined || keyNumber === this.#keys.current) return false;
-    if (isQuarantinedFile(name)) {
-      // Delete the quarantined file. It would otherwise remain as plaintext, or become unreadable
-      // once the old key is dropped.
-      this.#logger.warn(
-        "Deleting damaged data that was set aside, because the encryption key changed",
-        { file: path },
-      );
+    if (isTornLogCopy(name)) {
+      // Its records are plain text, or become unreadable once the old key is dropped.
+      this.#logger.warn("Deleting the copy of a torn log, because the encryption key changed", {
+        file: path,
+      });
       await this.#files.remove(path);
       return false;
+    }
+    if (isQuarantinedFile(name)) {
+      // Damage to the header can name an unknown key. A rewrite would then lose the content.
+      if (keyNumber !== 0 && !this.#keys.has(keyNumber)) return false;
+      await reencryptDamagedFile(this.#files, path, this.#keys);
+      return true;
     }
     try {
       await this.#rewrite(path);

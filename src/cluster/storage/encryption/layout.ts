@@ -54,6 +54,10 @@ export function isStaleTempFile(name: string): boolean {
   return isAgentFile(name) && /\.(?:tmp|new)$/.test(name);
 }
 
+export function isTornLogCopy(name: string): boolean {
+  return name.startsWith("raft/torn-");
+}
+
 /** Reports whether a file is damaged data that was quarantined for inspection. */
 export function isQuarantinedFile(name: string): boolean {
   return /^raft\/(?:torn-|snapshots\/damaged-)/.test(name);

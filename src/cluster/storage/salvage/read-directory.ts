@@ -6,7 +6,8 @@ import {
   type LogPosition,
   type RaftConfiguration,
 } from "../../raft/index.ts";
-import { DataKeyring } from "../encryption/data-keys.ts";
+import { openDamagedFile } from "../encryption/damaged-files.ts";
+import { DataKeyring, readEncryptionKeyId } from "../encryption/data-keys.ts";
 import { readEpochFile } from "../epoch-file.ts";
 import { type Markers, readMarkers } from "../markers.ts";
 import { readAroundBadBlocks } from "../read-errors.ts";
@@ -39,7 +40,13 @@ export async function readIntactData(
 ): Promise<IntactData> {
   const raftDir = join(directory, "raft");
   const read = (path: string): Promise<Buffer | undefined> => readAroundBadBlocks(files, path);
-  const readable = { list: (path: string) => files.list(path), read };
+  // The log's files are encrypted as a whole if they were set aside before the store had a key.
+  const readLogFile = async (path: string): Promise<Buffer | undefined> => {
+    const stored = await read(path);
+    if (stored === undefined || readEncryptionKeyId(stored) === 0) return stored;
+    return (await openDamagedFile(files, path, keys))(0, Number.POSITIVE_INFINITY);
+  };
+  const readable = { list: (path: string) => files.list(path), read: readLogFile };
   const marked = decodeMark((await read(join(raftDir, "synced"))) ?? Buffer.alloc(0));
   const log = await readIntactLog(readable, raftDir, keys);
   const snapshots = await findSnapshots(files, directory, keys);

@@ -3,14 +3,8 @@ import { crc32 } from "node:zlib";
 import type { FileSystem } from "../../../lib/platform/index.ts";
 import { asLogIndex, asTerm } from "../../../lib/util/ids.ts";
 import type { LogPosition, SnapshotMeta } from "../../raft/index.ts";
-import {
-  CIPHERTEXT_BLOCK_BYTES,
-  type DataKeyring,
-  ENCRYPTED_FILE_HEADER_BYTES,
-  PLAINTEXT_BLOCK_BYTES,
-  readEncryptionKeyId,
-} from "../encryption/data-keys.ts";
-import { readRangeAroundBadBlocks } from "../read-errors.ts";
+import { openDamagedFile, type RangeReader } from "../encryption/damaged-files.ts";
+import type { DataKeyring } from "../encryption/data-keys.ts";
 import { decodeStoredSnapshot, type StoredSnapshot } from "../snapshot-meta.ts";
 
 /** The bit-reversed polynomial of zlib's CRC-32. */
@@ -32,9 +26,6 @@ export interface SnapshotContent {
   readonly correctedBits: number;
 }
 
-/** Returns the plaintext from `start` up to `end` or the end of the file. */
-type RangeReader = (start: number, end: number) => Promise<Buffer>;
-
 /** Lists the snapshots of a data directory, including those that were set aside as damaged. */
 export async function findSnapshots(
   files: FileSystem,
@@ -47,7 +38,8 @@ export async function findSnapshots(
     const [, term, index] = /^(?:damaged-)?(\d+)-(\d+)-\d+$/.exec(name) ?? [];
     if (index === undefined) continue;
     const path = join(parent, name);
-    const open = (file: string): Promise<RangeReader> => openFile(files, join(path, file), keys);
+    const open = (file: string): Promise<RangeReader> =>
+      openDamagedFile(files, join(path, file), keys);
     const stored = await open("meta.json")
       .then((read) => read(0, Number.POSITIVE_INFINITY))
       .then(decodeStoredSnapshot)
@@ -62,28 +54,6 @@ export async function findSnapshots(
     });
   }
   return found;
-}
-
-/**
- * Returns a reader of the file's plaintext. It decrypts without authentication, so a damaged bit of
- * ciphertext changes only the same bit of plaintext.
- */
-async function openFile(files: FileSystem, path: string, keys: DataKeyring): Promise<RangeReader> {
-  const readStored: RangeReader = (start, end) => readRangeAroundBadBlocks(files, path, start, end);
-  const header = await readStored(0, ENCRYPTED_FILE_HEADER_BYTES);
-  if (readEncryptionKeyId(header) === 0) return readStored;
-  const locate = (number: number): number => header.length + number * CIPHERTEXT_BLOCK_BYTES;
-  return async (start, end) => {
-    const first = Math.floor(start / PLAINTEXT_BLOCK_BYTES);
-    const stored = await readStored(locate(first), locate(Math.ceil(end / PLAINTEXT_BLOCK_BYTES)));
-    const parts: Buffer[] = [];
-    for (let at = 0; at < stored.length; at += CIPHERTEXT_BLOCK_BYTES) {
-      const block = stored.subarray(at, at + CIPHERTEXT_BLOCK_BYTES);
-      parts.push(keys.openDamagedBlock(header, first + parts.length, block) ?? Buffer.alloc(0));
-    }
-    const offset = first * PLAINTEXT_BLOCK_BYTES;
-    return Buffer.concat(parts).subarray(start - offset, end - offset);
-  };
 }
 
 /** Reads each block into a buffer of its own, so that it can be released once it is decoded. */

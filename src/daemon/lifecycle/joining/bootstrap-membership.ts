@@ -95,5 +95,5 @@ export async function createBootstrapMembership(
  * the node request its own ACL token as soon as a leader is elected.
  */
 function createInitialAccess(secretId: string): NodeAclCredentials {
-  return { secretId, joinVersion: "", defaultPolicy: "deny", needsKeyList: false };
+  return { secretId, joinVersion: "", defaultPolicy: "deny", needsKeyList: false, needsHost: true };
 }

@@ -275,10 +275,9 @@ async function signJoinCertificate(
   const fields = buildCertificateIssueRequest({
     agentId,
     role,
-    ...getCertificateIssuanceSettings(cluster),
+    ...getCertificateIssuanceSettings(cluster, agentId, platform.clock.wall()),
     datacenter,
     domain: SWARM_DOMAIN,
-    now: platform.clock.wall(),
   });
   return toSignedCertificate(cluster, await signCsr(getAgentCa(cluster), request, fields));
 }

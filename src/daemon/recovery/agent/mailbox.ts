@@ -32,6 +32,7 @@ const letterSchema = record<Letter>({
   atMs: optional(finiteNumberSchema),
   isConfirmed: booleanSchema,
   isForced: booleanSchema,
+  restoresAcls: optional(booleanSchema),
   expiresAtMs: finiteNumberSchema,
 });
 

@@ -1,7 +1,6 @@
 // One run of `kvorum recover` on a running server, up to the point at which the server must stop.
 import { assert } from "../../../lib/util/assert.ts";
-import { MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
-import { type ReplacedState, StateStore } from "../../../server/state/index.ts";
+import { StateStore } from "../../../server/state/index.ts";
 import { listUnseenMajority } from "../histories.ts";
 import { type InstallTarget, installEpoch } from "../install.ts";
 import { type InstallPlan, planRecovery, toReleasedLog } from "../plan.ts";
@@ -12,12 +11,7 @@ import {
   type RecoveryRequest,
   type Reporter,
 } from "../report.ts";
-import {
-  type CurrentTokens,
-  isRewind,
-  listTokenSecrets,
-  previewRevivedTokens,
-} from "../revived-tokens.ts";
+import { describeReplacedState, isRewind, previewAcls, readRewind } from "../rewind.ts";
 import { examineLocations, isBackupGrowing } from "../sources/locations.ts";
 import { joinSurveys, type Source, type Survey } from "../sources/source.ts";
 import {
@@ -81,14 +75,18 @@ export async function runRecovery(
     const affected = plan.kind === "continue" ? plan.released : survey.sources;
     if (outcome === undefined && (await pause(affected))) return undefined;
     const isPreview = outcome !== undefined && plan.kind === "install";
-    const notes = isPreview ? await previewRewind(server, survey, plan) : [];
+    const options = { onProgress, restoresAcls: request.restoresAcls };
+    const notes = isPreview ? await previewRewind(server, survey, plan, options) : [];
     await printPlan(reporter, survey, plan, request, notes);
     if (outcome !== undefined) return outcome;
     assert(
       affected.every(({ kind, name }) => kind !== "server" || pausedBeforeTrace.has(name)),
       "a server is paused before the examination that decides about its log",
     );
-    if (plan.kind === "install") return createInstaller(server, survey, plan, reporter);
+    if (plan.kind === "install") {
+      const known = await examineRewind(server, survey, plan, options);
+      return createInstaller(server, plan, { own: getOwnSource(survey), ...known }, reporter);
+    }
     assert(plan.kind === "continue", "only two kinds of plan are carried out");
     const released = plan.released.map(toReleasedLog);
     await (findClient(plan.leader)?.release(released) ?? releaseLogs(server, released));
@@ -106,54 +104,55 @@ export async function runRecovery(
 }
 
 /** What a rewind knows about the state that it replaces. Empty if that state is not at hand. */
-type Rewind = Pick<InstallTarget, "replaced" | "isReplacedComplete" | "currentTokens">;
+type RewindTarget = Pick<InstallTarget, "rewind" | "showsAllLocks">;
+type RewindOptions = Parameters<typeof readRewind>[2];
 
 function getOwnSource({ sources: [own] }: Survey): Source {
   assert(own !== undefined, "the first source is the local server");
   return own;
 }
 
-function examineRewind(server: LocalServer, survey: Survey, plan: InstallPlan): Rewind {
-  const { raft } = server;
+async function examineRewind(
+  { raft, state, platform }: LocalServer,
+  survey: Survey,
+  plan: InstallPlan,
+  options: RewindOptions,
+): Promise<RewindTarget> {
   const own = getOwnSource(survey);
+  if (!isRewind(plan, own)) return {};
   // A server that has had no leader since its start has not applied its log.
   const { appliedIndex, snapshotIndex } = raft.status();
   const isApplied =
     appliedIndex > snapshotIndex || (appliedIndex > 0 && appliedIndex >= own.end.index);
-  if (!isRewind(plan, own) || !isApplied || raft.fault !== undefined) return {};
-  const replaced = describeReplacedState(server);
-  const isReplacedComplete =
+  if (!isApplied || raft.fault !== undefined)
+    return { rewind: await readRewind(survey, own, options) };
+  const replaced = describeReplacedState(state, Math.floor(platform.clock.wall()));
+  const isComplete =
     listUnseenMajority(survey, plan.history).length === 0 &&
     [...plan.history.sources, ...plan.released].every(
       ({ epoch, end }) => epoch === own.epoch && end.index <= appliedIndex,
     );
-  const currentTokens: CurrentTokens = {
-    secrets: listTokenSecrets(replaced.state),
-    timeMs: replaced.timeMs,
-    isComplete: isReplacedComplete,
-    keepsNodeTokens: replaced.state.workloads.view().cluster !== undefined,
-  };
-  return { replaced, isReplacedComplete, currentTokens };
+  const { restoresAcls } = options;
+  return { rewind: { replaced, isComplete, restoresAcls }, showsAllLocks: isComplete };
 }
 
 async function previewRewind(
   server: LocalServer,
   survey: Survey,
   plan: InstallPlan,
+  options: RewindOptions,
 ): Promise<string[]> {
   if (!isRewind(plan, getOwnSource(survey))) return [];
-  return previewRevivedTokens(plan, examineRewind(server, survey, plan).currentTokens);
+  return previewAcls(plan, (await examineRewind(server, survey, plan, options)).rewind);
 }
 
 function createInstaller(
   server: LocalServer,
-  survey: Survey,
   plan: InstallPlan,
+  target: RewindTarget & Pick<InstallTarget, "own">,
   reporter: Reporter,
 ): Installer {
   const { id, name, address, state } = server;
-  const own = getOwnSource(survey);
-  const rewind = examineRewind(server, survey, plan);
   const servers = [{ id, name, address, suffrage: "voter" } as const];
   // The caller holds the installer until the server has restarted. Taking the plan out of this
   // array lets its log entries be garbage-collected before then.
@@ -161,13 +160,7 @@ function createInstaller(
   const install = (): Promise<number> => {
     const taken = plans.pop();
     assert(taken !== undefined, "a plan is installed once");
-    return installEpoch(taken, {
-      ...server,
-      own,
-      servers,
-      ...rewind,
-      ...reporter,
-    });
+    return installEpoch(taken, { ...server, servers, ...target, ...reporter });
   };
   return async () => {
     // The old, the rebuilt and the restarted server's state must not be in memory together.
@@ -179,18 +172,5 @@ function createInstaller(
       "",
       `Recovered ${keys} keys. The other servers now join by themselves. Follow that with \`kvorum status\`.`,
     );
-  };
-}
-
-function describeReplacedState({ state, platform }: LocalServer): ReplacedState {
-  // The oldest management token is the one that `kvorum init` has given to the administrator.
-  const [token] = state.tables.objects.rows.aclTokens
-    .valuesUnder("")
-    .filter(({ policies }) => policies.some(({ id }) => id === MANAGEMENT_POLICY_ID))
-    .sort((a, b) => a.createIndex - b.createIndex);
-  return {
-    state: state.freeze(),
-    timeMs: Math.floor(platform.clock.wall()),
-    tokenId: token?.id ?? "",
   };
 }

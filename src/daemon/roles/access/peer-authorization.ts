@@ -1,5 +1,4 @@
 import type { PeerAuthorizer, RpcPeer, RpcTransport } from "../../../cluster/rpc/index.ts";
-import { CERTIFICATE_BACKDATE_MS } from "../../../lib/pki/index.ts";
 import { assertNever } from "../../../lib/util/assert.ts";
 import { type MaybeAsync, toAwaitable } from "../../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
@@ -11,6 +10,7 @@ import type {
 } from "../../../model/index.ts";
 import { type ClusterRow, EMPTY_ASSIGNMENTS } from "../../../model/workload/index.ts";
 import { type StateStore, WatchSet } from "../../../server/state/index.ts";
+import { isCertificateRevoked } from "../certificates/certificate-signer.ts";
 import {
   createAdminOnlyRule,
   PEER_AUTHORIZATION_RULES,
@@ -77,9 +77,9 @@ class SwarmPeerGuard implements PeerAuthorizer {
         const notice =
           this.getRevocation(peer) === "revoked" ? this.#removalNotice(method) : undefined;
         if (notice !== undefined) return notice as MethodResponse<typeof method>;
-        // Admission requests are exempt, because the leader checks them against its up-to-date
-        // state.
-        if (method !== "Swarm.Admit") this.#rejectRemoved(peer);
+        // The leader checks the admission of a rejoined node against its up-to-date state.
+        const isRejoining = method === "Swarm.Admit" && this.getRevocation(peer) === "reissued";
+        if (!isRejoining) this.#rejectRemoved(peer);
         const rule: (request: MethodRequest<typeof method>) => PeerAuthorizationRule =
           PEER_AUTHORIZATION_RULES[method];
         return this.#enforce(rule(request), peer, () => backend.call(method, request, onCancel));
@@ -99,11 +99,9 @@ class SwarmPeerGuard implements PeerAuthorizer {
    */
   getRevocation({ certificate }: RpcPeer): "revoked" | "reissued" | undefined {
     if (certificate === undefined || !this.#options.usesSwarmCertificates()) return undefined;
+    if (isCertificateRevoked(this.#cluster, certificate)) return "revoked";
     const removedAt = this.#cluster?.removedAgents?.[certificate.name];
-    if (typeof removedAt !== "number") return undefined;
-    return (certificate.validFrom ?? 0) + CERTIFICATE_BACKDATE_MS <= removedAt
-      ? "revoked"
-      : "reissued";
+    return typeof removedAt === "number" ? "reissued" : undefined;
   }
 
   get #cluster(): ClusterRow | undefined {

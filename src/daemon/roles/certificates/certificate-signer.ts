@@ -4,10 +4,15 @@ import type {
   SignedCertificate,
   SigningRequest,
 } from "../../../cluster/rpc/index.ts";
-import { type CertificateIssueRequest, signCsr } from "../../../lib/pki/index.ts";
+import {
+  CERTIFICATE_BACKDATE_MS,
+  type CertificateIssueRequest,
+  signCsr,
+} from "../../../lib/pki/index.ts";
 import type { Clock, TlsPeer } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
+import { findRevocationTime } from "../../../model/index.ts";
 import {
   type ClusterRow,
   getAgentCa,
@@ -33,12 +38,29 @@ export interface AgentCertificateParams {
   readonly lifetimeMs: number;
 }
 
-/** Returns the cluster ID and lifetime to use for new certificates. */
-export function getCertificateIssuanceSettings({
-  id,
-  spec,
-}: ClusterRow): Pick<AgentCertificateParams, "clusterId" | "lifetimeMs"> {
-  return { clusterId: id, lifetimeMs: parseCertificateLifetimeMs(spec.CAConfig.NodeCertExpiry) };
+/** Returns the cluster ID, the time and the lifetime for a new certificate of an agent. */
+export function getCertificateIssuanceSettings(
+  cluster: ClusterRow,
+  agentId: string,
+  now: number,
+): Pick<AgentCertificateParams, "clusterId" | "now" | "lifetimeMs"> {
+  // A certificate's date tells whether it is from before a removal. That date has whole seconds, and
+  // this clock may be behind the one that timed the removal.
+  const earliest = (findRevocationTime(cluster, agentId) ?? 0) + 1_000;
+  return {
+    clusterId: cluster.id,
+    now: Math.max(now, earliest),
+    lifetimeMs: parseCertificateLifetimeMs(cluster.spec.CAConfig.NodeCertExpiry),
+  };
+}
+
+/** Reports whether a certificate was issued before the last removal of its node. */
+export function isCertificateRevoked(
+  cluster: ClusterRow | undefined,
+  { name, validFrom = 0 }: TlsPeer,
+): boolean {
+  const revokedAt = findRevocationTime(cluster, name);
+  return revokedAt !== undefined && validFrom + CERTIFICATE_BACKDATE_MS <= revokedAt;
 }
 
 /**
@@ -95,9 +117,8 @@ export function createCertificateSigner(options: CertificateSignerOptions): Cert
         agentId,
         role: "worker",
         domain,
-        ...getCertificateIssuanceSettings(cluster),
+        ...getCertificateIssuanceSettings(cluster, agentId, clock.wall()),
         datacenter,
-        now: clock.wall(),
       });
       return {
         ...toSignedCertificate(
@@ -112,7 +133,10 @@ export function createCertificateSigner(options: CertificateSignerOptions): Cert
       .map(([, row]) => row)
       .find((row) => row.agentId === caller?.name);
     const isSwarmNode =
-      node !== undefined && caller?.verifyError === undefined && node.agentId === agentId;
+      node?.agentId === agentId &&
+      caller !== undefined &&
+      caller.verifyError === undefined &&
+      !isCertificateRevoked(cluster, caller);
     if (!isSwarmNode && !mayBeClient(options, { agentId, caller }))
       throw new KvorumError(
         "permission-denied",
@@ -121,8 +145,11 @@ export function createCertificateSigner(options: CertificateSignerOptions): Cert
     const fields = isSwarmNode
       ? { agentId, role: node.spec.Role, domain: SWARM_DOMAIN }
       : { agentId, role: "worker" as const, domain };
-    const now = clock.wall();
-    const { clusterId, lifetimeMs } = getCertificateIssuanceSettings(cluster);
+    const { clusterId, now, lifetimeMs } = getCertificateIssuanceSettings(
+      cluster,
+      agentId,
+      clock.wall(),
+    );
     // If the caller's certificate was issued in the future, either that clock was wrong or this one
     // is. The new certificate covers both times, so that it is valid whichever is corrected.
     const previousFrom = isSwarmNode ? (caller?.validFrom ?? now) : now;

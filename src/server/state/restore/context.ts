@@ -2,10 +2,12 @@ import type { CowTree } from "../../../lib/util/collections/cow-tree.ts";
 import type { ObjectRow } from "../../../model/index.ts";
 import type { VolumeRow } from "../../../model/workload/index.ts";
 import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
+import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
 import { WATCH_TOPICS } from "../topics.ts";
+import type { KeepOptions } from "./step.ts";
 
-export interface RestoreOptions {
+export interface RestoreOptions extends Omit<KeepOptions, "tokenId"> {
   /** The state that the restore replaces. */
   readonly current: StateTables;
   /** The state from the backup. It is modified in place. */
@@ -46,4 +48,18 @@ export function listRows<T extends ObjectTableName>(
 ): readonly ObjectRows[T][] {
   const rows: CowTree<ObjectRows[T]> = tables.objects.rows[table];
   return rows.valuesUnder("");
+}
+
+export function* removeBackupRows({ restored }: Restore, table: ObjectTableName): Steps {
+  for (const { id } of listRows(restored, table)) {
+    restored.objects.remove(table, id);
+    yield 1;
+  }
+}
+
+export function* copyCurrentRows({ current, restored }: Restore, table: ObjectTableName): Steps {
+  for (const row of listRows(current, table)) {
+    restored.objects.put(table, row);
+    yield 1;
+  }
 }

@@ -24,7 +24,14 @@ import {
 } from "../workloads/restore/membership.ts";
 import { mergeServices } from "../workloads/restore/slots.ts";
 import { mergeVolumes } from "../workloads/restore/volumes.ts";
-import { listRows, type Restore, type RestoreOptions } from "./context.ts";
+import { applyAclChoice } from "./acls.ts";
+import {
+  copyCurrentRows,
+  listRows,
+  type Restore,
+  type RestoreOptions,
+  removeBackupRows,
+} from "./context.ts";
 
 type Merge = (restore: Restore) => Steps;
 
@@ -65,6 +72,7 @@ const STORE_RULES: Readonly<Record<StoreTableName, "backup" | Merge>> = {
 
 /** The rules run in this order, so a merge function can read the restored tables above its own. */
 export const OBJECT_RULES: { readonly [T in ObjectTableName]: ObjectRule<ObjectRows[T]> } = {
+  // `acls.ts` overrides the rules of the ACL tables if the backup is from the cluster's own past.
   aclPolicies: "backup",
   aclRoles: "backup",
   aclAuthMethods: "backup",
@@ -107,18 +115,5 @@ function* mergeObjectTables(restore: Restore): Steps {
     if (rule === "current" || rule === "both") yield* copyCurrentRows(restore, table);
     if (typeof rule === "object" && canMerge) yield* rule.merge(restore);
   }
-}
-
-function* removeBackupRows({ restored }: Restore, table: ObjectTableName): Steps {
-  for (const { id } of listRows(restored, table)) {
-    restored.objects.remove(table, id);
-    yield 1;
-  }
-}
-
-function* copyCurrentRows({ current, restored }: Restore, table: ObjectTableName): Steps {
-  for (const row of listRows(current, table)) {
-    restored.objects.put(table, row);
-    yield 1;
-  }
+  yield* applyAclChoice(restore);
 }

@@ -8,10 +8,15 @@ import {
   type Schema,
   stringSchema,
 } from "../../../lib/util/schema.ts";
+import type { SnapshotOrigin } from "../../../model/index.ts";
 
-interface KeepOptions {
+export interface KeepOptions {
   /** Accessor ID of the token that requested the restore; empty without ACLs. */
   readonly tokenId: string;
+  /** Which ACLs apply afterward. Set if the snapshot is from this cluster's own past. */
+  readonly acls?: "current" | "backup" | undefined;
+  /** Set if the snapshot is from another cluster. */
+  readonly origin?: SnapshotOrigin | undefined;
 }
 
 /**
@@ -55,7 +60,13 @@ export const restoreStepSchema: Schema<RestoreStep> = discriminatedUnion<Restore
     step: oneOf("commit"),
     id: stringSchema,
     chunks: integerSchema,
-    keep: optional(record<KeepOptions>({ tokenId: stringSchema })),
+    keep: optional(
+      record<KeepOptions>({
+        tokenId: stringSchema,
+        acls: optional(oneOf("current", "backup")),
+        origin: optional(record<SnapshotOrigin>({ clusterId: stringSchema, index: integerSchema })),
+      }),
+    ),
   }),
   abort: record<RestoreStep & { readonly step: "abort" }>({
     step: oneOf("abort"),

@@ -143,6 +143,30 @@ export class CatalogReader {
     );
   }
 
+  findNode(name: string): CatalogNode | undefined {
+    return findNode(this.#source.tables, name);
+  }
+
+  findNodeById(id: string): CatalogNode | undefined {
+    return findNodeById(this.#source.tables, id);
+  }
+
+  /**
+   * Returns the stored names of a service that differ from `name` in case. Returns none if an
+   * instance already has exactly this name, because the spelling is then the service's own.
+   */
+  listOtherSpellings(name: string): readonly string[] {
+    const prefix = buildCompoundKeyPrefix(normalizeNameCase(name));
+    const spellings = new Set<string>();
+    for (const [key, { service }] of this.#source.tables.services.by.name.entries(prefix)) {
+      if (!key.startsWith(prefix)) break;
+      if (service === name) return [];
+      spellings.add(service);
+    }
+    const lost = this.findLostService(name)?.service;
+    return lost === undefined || lost === name ? [...spellings] : [...spellings, lost];
+  }
+
   findNodeByNameOrId(nameOrId: string): CatalogNode | undefined {
     const { tables } = this.#source;
     return findNode(tables, nameOrId) ?? findNodeById(tables, nameOrId);

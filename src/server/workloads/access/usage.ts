@@ -4,6 +4,7 @@ import {
   type MethodAclChecks,
   requirePermission,
 } from "../../access/authorization.ts";
+import { mayWriteNode } from "../../access/catalog-names.ts";
 import { canReadNode, filterVisibleRows } from "../../access/visible.ts";
 import { findService } from "../usage/latest.ts";
 
@@ -52,8 +53,8 @@ function checkNodeRead(requester: AuthorizationContext, idOrName: string): void 
 }
 
 const nodeWrite = {
-  authorize: ({ authorizer }: AuthorizationContext, { node }: { readonly node: string }): void =>
-    requirePermission(authorizer.allows("node", node, "write")),
+  authorize: (requester: AuthorizationContext, { node }: { readonly node: string }): void =>
+    requirePermission(mayWriteNode(requester, node)),
 };
 
 export const USAGE_ACL_CHECKS: { readonly [M in keyof typeof USAGE_METHODS]: MethodAclChecks<M> } =

@@ -56,44 +56,47 @@ const ROUTES = {
   registration: `
     PUT /v1/agent/service/register; PUT /v1/agent/check/register;
   `,
-  admin: `
+  /** Runs programs, reaches into workloads, or reveals a credential that allows either. */
+  programs: `
     POST /v1/workload/apply; GET /v1/workload/namespace/*name; GET /v1/workload/cluster;
     GET /v1/usage/services; GET /v1/usage/tasks; GET /v1/usage/service/*service;
     PUT /v1/workload/files/*digest; GET /v1/workload/logs/*id;
-    GET,DELETE /v1/workload/application/*id;
-    POST /v1/workload/compose/plan; POST /v1/workload/compose/deploy;
-    GET /v1/workload/service/*name; POST /v1/kubernetes/rollout/*action;
-    GET /v1/kubernetes/object/*object; POST /v1/kubernetes/reveal/*object;
-    POST,PUT /v1/kubernetes/edit/*object;
+    GET,DELETE /v1/workload/application/*id; POST /v1/workload/compose/plan;
+    POST /v1/workload/compose/deploy; GET /v1/workload/service/*name;
+    POST /v1/kubernetes/rollout/*action; GET /v1/kubernetes/object/*object;
+    POST /v1/kubernetes/reveal/*object; POST,PUT /v1/kubernetes/edit/*object;
     POST /v1/workload/run-state; POST /v1/workload/renew/*host; GET /v1/workload/projects;
-    POST /v1/workload/streams; POST /v1/workload/stream/*operation;
-    GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
-    POST /v1/operator/raft/transfer-leader; PUT /v1/kubernetes/credentials;
-    PUT /v1/operator/kvorum/transfer-leader; GET /v1/operator/kvorum/trace;
-    PUT /v1/operator/kvorum/verify;
-    PUT /v1/operator/autopilot/configuration; GET,POST,PUT,DELETE /v1/operator/keyring;
-    GET,PUT /v1/snapshot; GET /v1/agent/monitor; GET /v1/agent/watchers; PUT /v1/agent/reload;
-    PUT /v1/agent/join/*address; PUT /v1/agent/force-leave/*node; PUT /v1/agent/leave;
-    PUT /v1/agent/token/*name; GET,POST,DELETE /v1/engine/*path; GET /v1/acl/tokens;
-    PUT /v1/acl/token; GET,PUT,DELETE /v1/acl/token/*id; GET /v1/acl/policies;
+    POST /v1/workload/streams; POST /v1/workload/stream/*operation; GET /v1/internal/ui/list/*of;
+    PUT /v1/kubernetes/credentials; GET,POST,PUT,DELETE /v1/operator/keyring;
+    GET,POST,DELETE /v1/engine/*path; POST /v1/volume/move/*name; POST /v1/volume/drain/*node;
+    POST /v1/volume/export/*name; PUT /v1/volume/import/*name;
+    GET,DELETE /v1/volume/transfer/*name; GET /v1/volumes; GET,DELETE /v1/volume/info/*name;
+    POST /v1/volume/adopt; POST /v1/backup/init; GET /v1/backups; GET /v1/backup/archive/*id;
+    GET /v1/backup/volumes; POST /v1/volume/backup/*id; POST /v1/volume/restore/*id;
+    POST /v1/volume/confirm/*id;
+  `,
+  /** Manages the store. Only a swarm restricts these routes. */
+  admin: `
+    DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
+    POST /v1/operator/raft/transfer-leader; PUT /v1/operator/kvorum/transfer-leader;
+    GET /v1/operator/kvorum/trace; PUT /v1/operator/kvorum/verify;
+    PUT /v1/operator/autopilot/configuration; GET,PUT /v1/snapshot; GET /v1/agent/monitor;
+    GET /v1/agent/watchers; PUT /v1/agent/reload; PUT /v1/agent/join/*address;
+    PUT /v1/agent/force-leave/*node; PUT /v1/agent/leave; PUT /v1/agent/token/*name;
+    GET /v1/acl/tokens; PUT /v1/acl/token; GET,PUT,DELETE /v1/acl/token/*id; GET /v1/acl/policies;
     PUT /v1/acl/policy; GET,PUT,DELETE /v1/acl/policy/*id; GET /v1/acl/policy/name/*name;
     GET /v1/acl/roles; PUT /v1/acl/role; GET /v1/acl/role/name/*name;
     GET,PUT,DELETE /v1/acl/role/*id; GET /v1/acl/binding-rules; PUT /v1/acl/binding-rule;
     GET,PUT,DELETE /v1/acl/binding-rule/*id; GET /v1/acl/auth-methods; PUT /v1/acl/auth-method;
     GET,PUT,DELETE /v1/acl/auth-method/*name; PUT /v1/acl/create; PUT /v1/acl/update;
     PUT /v1/acl/destroy/*id; GET /v1/acl/info/*id; PUT /v1/acl/clone/*id; GET /v1/acl/list;
-    POST /v1/volume/move/*name; POST /v1/volume/drain/*node; POST /v1/volume/export/*name;
-    PUT /v1/volume/import/*name; GET,DELETE /v1/volume/transfer/*name;
-    GET /v1/volumes; GET,DELETE /v1/volume/info/*name; POST /v1/volume/adopt;
-    POST /v1/backup/directory/init; GET /v1/backup/directory;
-    POST /v1/backup/init; GET /v1/backups; GET /v1/backup/archive/*id; GET /v1/backup/volumes;
-    POST /v1/volume/backup/*id; POST /v1/volume/restore/*id; POST /v1/volume/confirm/*id;
-    GET /v1/notify; PUT,DELETE /v1/notify/receiver/*name; POST /v1/notify/test/*name;
+    POST /v1/backup/directory/init; GET /v1/backup/directory; GET /v1/notify;
+    PUT,DELETE /v1/notify/receiver/*name; POST /v1/notify/test/*name;
     PUT,DELETE /v1/notify/silence/*match; GET /v1/operator/kvorum/load;
     PUT,DELETE /v1/kv-history/rule/*key; DELETE /v1/kv-history/versions/*key;
     GET /v1/acl/templated-policies; GET /v1/acl/templated-policy/name/*name;
-    POST /v1/acl/templated-policy/preview/*name;
-    POST /v1/acl/rules/translate; GET /v1/acl/rules/translate/*id; GET /debug/pprof/*profile;
+    POST /v1/acl/templated-policy/preview/*name; POST /v1/acl/rules/translate;
+    GET /v1/acl/rules/translate/*id; GET /debug/pprof/*profile;
   `,
   bootstrap: `
     PUT /v1/acl/bootstrap;

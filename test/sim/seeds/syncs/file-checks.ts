@@ -16,7 +16,7 @@ import {
 import { MirrorCache } from "../../../../src/daemon/embed/mirror-cache.ts";
 import { saveStateFile } from "../../../../src/daemon/recovery/index.ts";
 import type { NodeOptions } from "../../../../src/daemon/roles/options.ts";
-import { saveUpgradeSnapshot } from "../../../../src/daemon/roles/upgrade-snapshot.ts";
+import { createSnapshotFiles } from "../../../../src/daemon/roles/snapshot-files.ts";
 import { createStore } from "../../../unit/daemon/backup/backed-up-store.ts";
 import type { SyncChecks } from "./sync-tracker.ts";
 
@@ -36,10 +36,12 @@ export const CHECKS: SyncChecks = {
     await saveStateFile(platform, join(directory, "built.snap"), built);
     tracker.assertSynced(directory);
   },
-  "daemon/roles/upgrade-snapshot.ts": async (directory, tracker, t) => {
+  "cluster/storage/saved-snapshots.ts": async (directory, tracker, t) => {
     const { platform, saveSnapshot } = await createStore(t, directory);
     const options = { config: { dataDir: directory }, platform } as unknown as NodeOptions;
-    await saveUpgradeSnapshot(options, { saveBackup: saveSnapshot }, new AbortController().signal);
+    await createSnapshotFiles(options, saveSnapshot).saveBeforeUpgrade(
+      new AbortController().signal,
+    );
     tracker.assertSynced(directory);
   },
   "daemon/embed/mirror-cache.ts": async (directory, tracker) => {

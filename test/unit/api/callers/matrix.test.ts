@@ -3,6 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { describe, it } from "node:test";
 import {
   authorizeRecovery,
+  BROWSER_HEADERS,
   type CallerAuthorizationPolicy,
   type RequestOrigin,
 } from "../../../../src/api/callers/index.ts";
@@ -33,14 +34,12 @@ const UNRESTRICTED: CallerAuthorizationPolicy = {
   adminNetworks,
   aclsDenyByDefault: false,
   runsScriptChecks: false,
-  mayBeRestricted: () => false,
-  isRestricted: async () => false,
+  isRestricted: () => false,
   reachesLeader: async () => true,
 };
 const RESTRICTED: CallerAuthorizationPolicy = {
   ...UNRESTRICTED,
-  mayBeRestricted: () => true,
-  isRestricted: async () => true,
+  isRestricted: () => true,
 };
 const WITH_ACLS: CallerAuthorizationPolicy = { ...RESTRICTED, aclsDenyByDefault: true };
 
@@ -54,6 +53,10 @@ const ADMIN: Caller = { address: "::ffff:198.51.100.9" };
 const PAGE: Caller = {
   ...ADMIN,
   headers: { host: "site.example:8500", origin: "http://site.example:8500" },
+};
+const REBOUND_PAGE: Caller = {
+  ...ADMIN,
+  headers: { host: "site.example:8500", "accept-language": "en" },
 };
 const withToken = (caller: Caller, token: string): Caller => ({
   ...caller,
@@ -81,6 +84,7 @@ async function isAllowed(
     method,
     url,
     origin: request as RequestOrigin,
+    mayComeFromBrowser: BROWSER_HEADERS.some((name) => name in headers),
     header: (name: string) => headers[name] ?? "",
   } as RequestTransportInfo;
   const context = { callers, config: { accessControl: false } } as RouteContext;
@@ -98,21 +102,24 @@ async function isAllowed(
 }
 
 describe("every HTTP route", () => {
-  const all: readonly RouteClass[] = ["open", "registration", "admin", "bootstrap"];
+  const all: readonly RouteClass[] = ["open", "registration", "admin", "programs", "bootstrap"];
+  const store = all.filter((name) => name !== "programs");
   const matrix: readonly (readonly [
     string,
     CallerAuthorizationPolicy,
     Caller,
     readonly RouteClass[],
   ])[] = [
-    ["a remote client of an unrestricted cluster", UNRESTRICTED, REMOTE, all],
+    ["an administrator of an unrestricted cluster", UNRESTRICTED, ADMIN, all],
+    ["a remote client of an unrestricted cluster", UNRESTRICTED, REMOTE, store],
     [
-      "a remote client of a swarm that the leader reports as unrestricted",
-      { ...RESTRICTED, isRestricted: async () => false },
-      REMOTE,
-      all,
+      "a remote client with a token that nothing checks",
+      UNRESTRICTED,
+      withToken(REMOTE, "t"),
+      store,
     ],
-    ["a web page in an unrestricted cluster", UNRESTRICTED, PAGE, ["open"]],
+    ["a web page in an unrestricted cluster", UNRESTRICTED, PAGE, []],
+    ["a page that reads after DNS rebinding", UNRESTRICTED, REBOUND_PAGE, []],
     [
       "a web page when CORS allows every origin",
       { ...UNRESTRICTED, corsOrigin: "*" },
@@ -134,19 +141,24 @@ describe("every HTTP route", () => {
       ["open", "registration"],
     ],
     ["a connection without an address", RESTRICTED, {}, ["open", "registration"]],
-    ["a web page in an administrator's browser", RESTRICTED, PAGE, ["open"]],
-    ["a remote client when ACLs decide", WITH_ACLS, REMOTE, ["open", "registration", "admin"]],
-    ["a web page without a token when ACLs decide", WITH_ACLS, PAGE, ["open"]],
-    ["a web page with the anonymous token", WITH_ACLS, withToken(PAGE, "anonymous"), ["open"]],
+    ["a web page in an administrator's browser", RESTRICTED, PAGE, []],
+    [
+      "a remote client when ACLs decide",
+      WITH_ACLS,
+      REMOTE,
+      ["open", "registration", "admin", "programs"],
+    ],
+    ["a web page without a token when ACLs decide", WITH_ACLS, PAGE, []],
+    ["a web page with the anonymous token", WITH_ACLS, withToken(PAGE, "anonymous"), []],
     [
       "a web page with a token when ACLs decide",
       WITH_ACLS,
       withToken(PAGE, "t"),
-      ["open", "registration", "admin"],
+      ["open", "registration", "admin", "programs"],
     ],
   ];
   for (const [who, policy, caller, allowed] of matrix)
-    it(`allows ${who} to call only these route classes: ${allowed.join(", ")}`, async () => {
+    it(`allows ${who} to call only these route classes: ${allowed.join(", ") || "none"}`, async () => {
       for (const route of HTTP_API_ROUTES) {
         const actual = await isAllowed(
           policy,
@@ -170,6 +182,7 @@ describe("a route whose privilege depends on its path", () => {
     ["GET /v1/internal/ui/list/keys", RESTRICTED, true],
     ["GET /v1/internal/ui/list/%74asks", RESTRICTED, false],
     ["PUT /v1/event/fire/%5Frexec", RESTRICTED, false],
+    ["PUT /v1/event/fire/_rexec", UNRESTRICTED, false],
     ["POST /v1/engine/swarm/init", UNRESTRICTED, false],
     ["POST /v1/engine/swarm/join", UNRESTRICTED, false],
   ] as const)
@@ -193,6 +206,26 @@ describe("cross-site request protection", () => {
       "PowerShell by any name",
       true,
       { host: "kv.example.org", "user-agent": "Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4" },
+    ],
+    [
+      "Deno's fetch by any name",
+      true,
+      { host: "kv.example.org", "accept-language": "*", "accept-encoding": "gzip,br" },
+    ],
+    [
+      "an uptime probe with a browser's name",
+      true,
+      { host: "kv.example.org", "user-agent": "Mozilla/5.0 (compatible; Probe/2.0)" },
+    ],
+    [
+      "Go's client after a redirect",
+      true,
+      { host: "kv.example.org", referer: "http://kv.example.org/v1/kv//a" },
+    ],
+    [
+      "a read after DNS rebinding that imitates Deno",
+      false,
+      { host: "site.example", "accept-language": "*", "accept-encoding": "gzip, deflate" },
     ],
     ["a client behind a proxy", true, { host: "kv.example.org", "x-forwarded-for": "203.0.113.9" }],
     ...[
@@ -265,10 +298,8 @@ describe("cross-site request protection", () => {
   ];
   for (const [what, expected, headers] of cases)
     it(`${expected ? "allows" : "denies"} ${what}`, async () => {
-      assert.equal(
-        await isAllowed(UNRESTRICTED, { ...REMOTE, headers }, "GET", "/v1/snapshot"),
-        expected,
-      );
+      for (const url of ["/v1/snapshot", "/v1/kv/secret"])
+        assert.equal(await isAllowed(UNRESTRICTED, { ...REMOTE, headers }, "GET", url), expected);
     });
 });
 

@@ -246,8 +246,7 @@ describe("a privileged route on the fast path", () => {
     adminNetworks: [],
     aclsDenyByDefault: false,
     runsScriptChecks: false,
-    mayBeRestricted: () => false,
-    isRestricted: async () => false,
+    isRestricted: () => false,
     reachesLeader: async () => true,
   };
   // The body is invalid, so a request that passes the check gets 400.

@@ -30,7 +30,7 @@ async function install(
     encryption,
     own,
     servers: voters(names),
-    replaced,
+    rewind: replaced && { replaced, isComplete: true, restoresAcls: false },
   });
 }
 

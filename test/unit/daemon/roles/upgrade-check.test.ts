@@ -48,11 +48,13 @@ async function check(ownLogVersion: number, peers: readonly (Peer | undefined)[]
     call: async ({ address }: RaftConfigurationServer) =>
       peers[Number(address) - 1]?.clusterVersion ?? assert.fail(unreachable),
   };
-  await checkUpgradeIsSupported(
-    rpc as unknown as RpcTransport,
-    servers as RaftConfigurationServer[],
-    ownLogVersion,
-  );
+  await checkUpgradeIsSupported({
+    storage: { logVersion: ownLogVersion },
+    raft: { status: () => ({ configuration: { servers } }) as never },
+    rpc: rpc as unknown as RpcTransport,
+    lan: undefined,
+    clock: realClock,
+  });
 }
 
 describe("the first start of an upgraded server", () => {

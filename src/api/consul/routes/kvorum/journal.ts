@@ -17,6 +17,7 @@ import {
   readMessage,
   readReason,
 } from "../../../../model/index.ts";
+import { BLOCKED_ENDPOINT_MESSAGE, RequestAccessPolicy } from "../../access-policy.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { STREAM_HEARTBEAT_MS } from "../../limits.ts";
 import { parseUint } from "../../numbers.ts";
@@ -27,6 +28,7 @@ import {
   bytesResponse,
   type EventStreamBody,
   jsonResponse,
+  textResponse,
 } from "../../responses/route-response.ts";
 import { queryParam, type Route, type RouteContext } from "../../route.ts";
 import { withWorkloadAccess } from "../../workload-access.ts";
@@ -62,7 +64,7 @@ export const journalRoutes: readonly Route[] = [
       queryParam(
         "values",
         "presence",
-        "Only writes to exactly `key`, including the previous and new values",
+        "Only writes to exactly `key`, including the previous and new values if the token may write the key",
       ),
       queryParam(
         "after",
@@ -82,6 +84,8 @@ export const journalRoutes: readonly Route[] = [
     },
     async handle(call, context) {
       const request = parseJournalRequest(call, context);
+      if (request.values && isKeyBlocked(context, request.key ?? ""))
+        return textResponse(403, BLOCKED_ENDPOINT_MESSAGE);
       const follows =
         call.query.has("follow") || call.header("accept").includes("text/event-stream");
       const resumes = follows && (request.journal !== "" || request.after > 0);
@@ -102,6 +106,11 @@ export const journalRoutes: readonly Route[] = [
     },
   },
 ];
+
+/** Reports whether `http_config.block_endpoints` keeps this agent from serving a key. */
+function isKeyBlocked({ config }: RouteContext, key: string): boolean {
+  return new RequestAccessPolicy(config).blocks(`/v1/kv/${key}`);
+}
 
 function parseJournalRequest(call: HttpApiRequest, context: RouteContext): JournalRequest {
   const { query } = call;

@@ -22,6 +22,7 @@ export function* mergeCluster(restore: Restore): Steps {
     ...rewindFields(CLUSTER_FIELDS, cluster, backup),
     // The backup's pod templates and tasks hold signatures of this key.
     ...(backup.taskKey !== undefined && { taskKey: backup.taskKey }),
+    ...(restore.origin && { origin: restore.origin }),
     spec: { ...backup.spec, CAConfig, EncryptionConfig },
   });
   yield 1;

@@ -1,0 +1,56 @@
+import { join } from "node:path";
+import {
+  createFileKey,
+  decryptBackup,
+  encryptBackup,
+  listRestoreSnapshots,
+  nameRestoreSnapshot,
+  UPGRADE_SNAPSHOT_FILE,
+  writeSnapshotFile,
+} from "../../cluster/storage/index.ts";
+import type { Server, SnapshotFiles } from "../../server/index.ts";
+import type { NodeOptions } from "./options.ts";
+
+/** More than one, so that a second wrong restore does not replace the copy of the real state. */
+const MAX_RESTORE_SNAPSHOTS = 3;
+
+/**
+ * Returns the snapshots from which an operator can undo an upgrade or a restore. They are encrypted
+ * like a backup, so that they can be read without the data directory. Saving rejects with code `disk`.
+ */
+export function createSnapshotFiles(
+  { config, platform, encryption }: NodeOptions,
+  saveBackup: Server["saveBackup"],
+): SnapshotFiles {
+  const files = encryption?.rawFiles ?? platform.files;
+  const directory = config.dataDir;
+  const logger = platform.log.logger.named("server");
+  const save = async (name: (index: number) => string, signal?: AbortSignal): Promise<string> => {
+    const { index, chunks } = await saveBackup();
+    const path = join(directory, name(index));
+    const master = encryption?.masterKey;
+    await writeSnapshotFile(files, path, master ? encryptBackup(chunks, master) : chunks, signal);
+    return path;
+  };
+  return {
+    async saveBeforeUpgrade(signal) {
+      if (directory === "") return;
+      const path = await save(() => UPGRADE_SNAPSHOT_FILE, signal);
+      logger.info("Saved a snapshot in the previous data format", { path });
+    },
+    async saveBeforeRestore() {
+      if (directory === "") return undefined;
+      const path = await save(nameRestoreSnapshot);
+      logger.info("Saved the state that a restore replaces", { path });
+      const names = await listRestoreSnapshots(files, directory);
+      const others = names.map((name) => join(directory, name)).filter((each) => each !== path);
+      for (const surplus of others.slice(MAX_RESTORE_SNAPSHOTS - 1)) await files.remove(surplus);
+      return path;
+    },
+    createFileKey() {
+      const master = encryption?.masterKey;
+      return master && createFileKey(master).toString("base64");
+    },
+    decrypt: (chunks) => decryptBackup(chunks, encryption?.masterKeys ?? []),
+  };
+}

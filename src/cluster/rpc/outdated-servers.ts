@@ -13,6 +13,12 @@ const REFUSAL_MEMORY_MS = 5 * MAX_DIAL_BACKOFF_MS;
 const RELEASE_RECHECK_MS = 3 * MAX_DIAL_BACKOFF_MS;
 const RELEASE_QUERY_TIMEOUT_MS = 5_000;
 
+interface Refusal {
+  readonly advice: string;
+  readonly at: number;
+  readonly logVersion: number;
+}
+
 type ServerLink = Pick<RpcConnection, "logVersion" | "closed" | "call" | "fail">;
 
 /**
@@ -23,7 +29,7 @@ export class OutdatedServers {
   readonly #clock: Pick<Clock, "now">;
   readonly #deadlines: DeadlineScheduler;
   readonly #logger: Logger;
-  readonly #refusals = new Map<string, { readonly advice: string; readonly at: number }>();
+  readonly #refusals = new Map<string, Refusal>();
   readonly #queries = new Set<Promise<void>>();
 
   constructor(clock: Pick<Clock, "now">, deadlines: DeadlineScheduler, logger: Logger) {
@@ -34,7 +40,7 @@ export class OutdatedServers {
 
   /** Returns the reason to refuse a server's connection, or `undefined` if it may be fine. */
   check(hello: HelloMessage, logVersion: number): string | undefined {
-    if (logVersion < PREVIOUS_RELEASE.logVersion) return this.#refuse(hello);
+    if (logVersion < PREVIOUS_RELEASE.logVersion) return this.#refuse(hello, logVersion);
     if (logVersion > PREVIOUS_RELEASE.logVersion) this.#refusals.delete(hello.id);
     const refusal = this.#refusals.get(hello.id);
     const isRecent = refusal !== undefined && this.#clock.now() - refusal.at < RELEASE_RECHECK_MS;
@@ -54,10 +60,10 @@ export class OutdatedServers {
   }
 
   /** Returns what the operator must do, if one of these servers is running an outdated release. */
-  findAdvice(servers: readonly { readonly id: string }[]): string | undefined {
+  findAdvice(servers: readonly { readonly id: string }[], minLogVersion = 0): string | undefined {
     const since = this.#clock.now() - REFUSAL_MEMORY_MS;
     const refusals = servers.flatMap(({ id }) => this.#refusals.get(id) ?? []);
-    return refusals.find(({ at }) => at > since)?.advice;
+    return refusals.find(({ at, logVersion }) => at > since && logVersion >= minLogVersion)?.advice;
   }
 
   async #queryRelease(link: ServerLink, hello: HelloMessage): Promise<void> {
@@ -69,17 +75,17 @@ export class OutdatedServers {
     if (stats === undefined)
       this.#deadlines.add(MAX_DIAL_BACKOFF_MS, () => this.verifyRelease(link, hello));
     else if (stats.release === PREVIOUS_RELEASE.name) this.#refusals.delete(hello.id);
-    else link.fail(new KvorumError("unavailable", this.#refuse(hello)));
+    else link.fail(new KvorumError("unavailable", this.#refuse(hello, link.logVersion)));
   }
 
-  #refuse({ id, name }: HelloMessage): string {
+  #refuse({ id, name }: HelloMessage, logVersion: number): string {
     const advice =
       `Server ${JSON.stringify(name)} is older than ${PREVIOUS_RELEASE.name}, and cannot run beside ${KVORUM_VERSION}. ` +
       `Upgrade every server to ${PREVIOUS_RELEASE.name} first, or stop all servers and start them with ${KVORUM_VERSION}`;
     const wasRefused = this.#refusals.delete(id);
     this.#logger[wasRefused ? "debug" : "error"](advice, undefined, { isEvidence: true });
     if (this.#refusals.size >= MAX_ADDRESS_BOOK_ENTRIES) this.#refusals.clear();
-    this.#refusals.set(id, { advice, at: this.#clock.now() });
+    this.#refusals.set(id, { advice, at: this.#clock.now(), logVersion });
     return advice;
   }
 }

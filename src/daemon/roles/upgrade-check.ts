@@ -37,7 +37,9 @@ export async function checkUpgradeIsSupported(deps: UpgradeCheckDeps): Promise<v
   // The handshake records each server that is too old.
   await Promise.all(peers.map(({ address }) => rpc.greet(address).catch(crashOnBug)));
   await rpc.outdatedServers.waitForReleases();
-  const advice = rpc.outdatedServers.findAdvice(peers);
+  // A server that cannot read this one's data is a leftover of an earlier upgrade.
+  const minLogVersion = ownLogVersion < PREVIOUS_RELEASE.logVersion ? 0 : ownLogVersion;
+  const advice = rpc.outdatedServers.findAdvice(peers, minLogVersion);
   if (advice === undefined) return;
   // If the others have upgraded the cluster while this server was down, the old one is a leftover.
   const request = { options: LOCAL_WRITE };

@@ -83,10 +83,9 @@ function describeJsonError(
   text: string,
   { hidesValues }: SourceOptions,
 ): string {
-  if (!hidesValues) return message;
-  return offset === undefined
-    ? "invalid JSON"
-    : `invalid JSON at ${formatLineAndColumn(text, offset)}`;
+  // A message without a position describes a limit, or the end of the text.
+  if (!hidesValues || offset === undefined) return message;
+  return `invalid JSON at ${formatLineAndColumn(text, offset)}`;
 }
 
 /** The nodes of a file with one document. Each scalar has its text, and no type. */

@@ -173,13 +173,15 @@ describe("settings in one document [slow]", () => {
       out: format(lines.map(([path]) => path)),
       err: "",
     });
-    const { out } = await run("apply -dry-run -document diff/app -", next);
+    const { out } = await run("apply -dry-run -hide-values=false -document diff/app -", next);
     assert.equal(out, format(lines.map((line) => line.join(" "))));
     const { err } = await run("apply -yes -document diff/app -", next);
     assert.equal((await run("apply -check -document diff/app -", next)).code, 0);
     const printed = await run("apply -print -document diff/app -", next);
     assert.equal(printed.out, (await run("get diff/app")).out);
-    const undo = await run(`${/kvorum kv (undo) /.exec(err)?.[1]} -yes ${/-change.*/.exec(err)}`);
+    const undo = await run(
+      `${/kvorum kv (undo) /.exec(err)?.[1]} -yes -hide-values=false ${/-change.*/.exec(err)}`,
+    );
     assert.match(undo.out, /\+ admins\[1\] "eve"/);
     assert.match((await run("get diff/app")).out, /eve/);
   });

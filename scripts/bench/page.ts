@@ -51,6 +51,7 @@ const PAGE_SECTIONS: Readonly<Record<string, PageSection>> = {
   streams: { formatSize: ({ manyKeys }) => ` --keys ${manyKeys}` },
   ingress: {},
   mixed: {},
+  "gossip-key": {},
   availability: {
     runsOnce: true,
     summary: AVAILABILITY_SUMMARY,

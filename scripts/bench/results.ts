@@ -12,6 +12,7 @@ export interface BenchResult {
 /** The sections that compare Kvorum with a program other than Consul, and that program's name. */
 export const SECTION_PEERS: Readonly<Record<string, string>> = {
   ingress: "Traefik",
+  "gossip-key": "Kvorum with certificates",
 };
 
 /** Collects the measurements of each program by name, over all rounds. */

@@ -3,7 +3,7 @@ import type { BenchContext } from "./contestants.ts";
 import { benchCosts } from "./cpu-cost.ts";
 import { benchCutover } from "./cutover.ts";
 import { benchDay } from "./day/index.ts";
-import { benchDeployed, benchHeavy, benchMixed } from "./deployed/index.ts";
+import { benchDeployed, benchGossipKey, benchHeavy, benchMixed } from "./deployed/index.ts";
 import { benchDns } from "./dns.ts";
 import { benchIngress } from "./ingress.ts";
 import { benchKeys } from "./keys.ts";
@@ -20,6 +20,7 @@ export const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<
   deployed: benchDeployed,
   mixed: benchMixed,
   heavy: benchHeavy,
+  "gossip-key": benchGossipKey,
   rates: benchRates,
   costs: benchCosts,
   keys: benchKeys,

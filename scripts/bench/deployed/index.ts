@@ -101,6 +101,27 @@ export async function benchHeavy(bench: BenchContext): Promise<void> {
   );
 }
 
+/** Compares a cluster whose RPC port uses the gossip key with one that uses certificates. */
+export async function benchGossipKey(bench: BenchContext): Promise<void> {
+  await using scope = new Scope();
+  const program = resolve(bench.contestants[0]?.program ?? "");
+  const certificates = scope.use(await createCertificates(program));
+  const sites: Site[] = [];
+  for (const proof of ["gossip-key", "certificates"] as const)
+    sites.push(scope.use(await Site.create(program, certificates, proof)));
+  await Promise.all(sites.map((site) => site.start()));
+  const entrants = sites.map((target, column): Entrant => ({ column, target }));
+  const kinds: readonly Workload["kind"][] = ["put", "get", "largePut"];
+  for (const workload of [...WORKLOADS, ...HEAVY_WORKLOADS]) {
+    if (!kinds.includes(workload.kind)) continue;
+    for (const site of sites)
+      await site.load(workload, limitLoad(bench, MIN_DEPLOYED_ROUND_SECONDS));
+    await alternate(bench.rounds, entrants, (entrant) =>
+      measure(bench, entrant, workload, workload.name),
+    );
+  }
+}
+
 async function measureBusyNeighbor(bench: BenchContext, site: Site, column: number): Promise<void> {
   if (column > 0) await site.moveClientToLeader();
   const seconds = getRoundSeconds(bench);

@@ -26,12 +26,20 @@ const INSTANCES_PER_SERVICE = 10;
 const OPERATIONS_PER_TRANSACTION = 50;
 const START_TIMEOUT_MS = 120_000;
 
-/** Three servers and a client agent, with mutual TLS, gossip encryption and default-deny ACLs. */
+/** How the agents authenticate each other on the RPC port. */
+type PeerProof = "certificates" | "gossip-key";
+
+/** Three servers and a client agent, with TLS, gossip encryption and default-deny ACLs. */
 export class Site implements Target {
   readonly #servers: readonly ServerProcess[];
   readonly #client: ServerProcess;
 
-  private constructor(program: string, certificates: Certificates, loopback: string) {
+  private constructor(
+    program: string,
+    certificates: Certificates,
+    loopback: string,
+    proof: PeerProof,
+  ) {
     const addresses = [1, 2, 3].map((host) => `${loopback}.${host}`);
     const create = (address: string, role: "server" | "client"): ServerProcess => {
       const { cert, key } = getKeyPair(certificates, role);
@@ -50,9 +58,9 @@ export class Site implements Target {
         ca_file: certificates.ca,
         cert_file: cert,
         key_file: key,
-        verify_incoming_rpc: true,
-        verify_outgoing: true,
-        verify_server_hostname: true,
+        verify_incoming_rpc: proof === "certificates",
+        verify_outgoing: proof === "certificates",
+        verify_server_hostname: proof === "certificates",
         primary_datacenter: "dc1",
         acl: { enabled: true, default_policy: "deny", tokens },
       };
@@ -63,8 +71,12 @@ export class Site implements Target {
     this.#client = create(`${loopback}.4`, "client");
   }
 
-  static async create(program: string, certificates: Certificates): Promise<Site> {
-    return new Site(program, certificates, await freeLoopback());
+  static async create(
+    program: string,
+    certificates: Certificates,
+    proof: PeerProof = "certificates",
+  ): Promise<Site> {
+    return new Site(program, certificates, await freeLoopback(), proof);
   }
 
   /** Starts the agents, and writes the data through a server, so that the client stays fresh. */

@@ -22,6 +22,7 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   deployed: ["wrk", "dnsperf", ETCD],
   mixed: ["wrk"],
   heavy: ["wrk"],
+  "gossip-key": ["wrk"],
   keys: [ETCD],
   streams: [ETCD],
   availability: ["nft"],
@@ -29,7 +30,15 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** These sections have their own test file, so that neither file comes near a job's time limit. */
-export const WITH_CLIENT_AGENTS = ["day", "deployed", "mixed", "heavy", "availability", "cutover"];
+export const WITH_CLIENT_AGENTS = [
+  "day",
+  "deployed",
+  "mixed",
+  "heavy",
+  "gossip-key",
+  "availability",
+  "cutover",
+];
 
 function isMissing(program: string): boolean {
   return spawnSync("sh", ["-c", 'command -v "$0"', program]).status !== 0;

@@ -31,9 +31,7 @@ export function replaceExposedCredentials(context: OrchestratorContext, term: Sc
     return save(cluster, { ...exposed, gossipKey: false });
   };
   const name = "replacement of a removed manager's credentials";
-  term.spawn(name, (signal) =>
-    runControlLoop(context, signal, { name, tables: ["clusters"], reconcile }),
-  );
+  term.spawn(name, (signal) => runControlLoop(context, signal, { name, reconcile }));
 }
 
 type Exposure = NonNullable<ClusterRow["exposed"]>;

@@ -29,6 +29,8 @@ export interface RemoteExecOptions {
    * reports `REMOTE_EXEC_START_FAILED_CODE`.
    */
   readonly processes: ProcessRunner | undefined;
+  /** Throws if this node may not run programs for its cluster. */
+  readonly checkMayRun?: () => void;
   readonly logger: Logger;
 }
 
@@ -78,6 +80,7 @@ export class RemoteExec implements AsyncDisposable {
     this.#running += 1;
     this.#scope.spawn(`remote exec ${id}`, async (signal) => {
       try {
+        this.#options.checkMayRun?.();
         await this.#run(location, signal);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;

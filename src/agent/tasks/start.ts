@@ -241,11 +241,8 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     monitor,
     processes: processes !== undefined,
     diskPressure: () => disks.pressure,
-    missingCapabilities: async () => ({
-      ...(await options.missingCapabilities?.()),
-      ...(await processDriver.missingCapabilities?.()),
-      ...(await containerDriver.missingCapabilities?.()),
-    }),
+    missingCapabilities: () =>
+      collectMissingCapabilities([options, processDriver, containerDriver]),
     onChange: (current) => reporter.description(current),
   });
   const tasks = new TaskManager(scope, {
@@ -255,7 +252,10 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     reporter,
     removals,
     diskCheck: docker?.diskCheck,
-    ...{ requiredMounts, inventory, deliveries, checkMayRun },
+    requiredMounts,
+    inventory,
+    deliveries,
+    checkMayRun,
     ...options.networkHooks,
     drivers: [containers, processes].filter((driver) => driver !== undefined),
     getDriver,
@@ -308,6 +308,14 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       await orphanCleaner?.recordOwner();
     },
   };
+}
+
+async function collectMissingCapabilities(
+  sources: readonly Pick<TaskRunnerOptions, "missingCapabilities">[],
+): Promise<MissingCapabilities> {
+  let missing: MissingCapabilities = {};
+  for (const source of sources) missing = { ...missing, ...(await source.missingCapabilities?.()) };
+  return missing;
 }
 
 function createMountChecker(

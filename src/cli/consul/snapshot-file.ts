@@ -40,7 +40,8 @@ export type SnapshotArchiveOpener = () => AsyncIterable<Uint8Array>;
 
 /**
  * Opens the snapshot named by the FILE argument and passes it to `run`. `isRereadable` is false if
- * the file is a pipe, and `openStored` does not decrypt it. If the file cannot be read, prints the error and returns exit code 1.
+ * the file is a pipe, and `openStored` does not decrypt it. If the file cannot be read, prints the
+ * error and returns exit code 1.
  */
 export async function withSnapshotFile(
   flags: FlagSet,

@@ -98,7 +98,9 @@ export async function startAgentComponents(
   const agentApi = createAgentApi(agent, options, {
     local,
     backups: store,
-    remoteExec: config.agent.remoteExec ? scope.use(remoteExec(backends.own, options)) : undefined,
+    remoteExec: config.agent.remoteExec
+      ? scope.use(remoteExec(agent, backends.own, options))
+      : undefined,
   });
   if (pools !== undefined) {
     const { lan } = pools;
@@ -239,13 +241,18 @@ function startOptionalTasks(
     );
 }
 
-function remoteExec(backend: RpcBackend, { config, platform }: NodeOptions): RemoteExec {
+function remoteExec(
+  agent: RunningServer | RunningClient,
+  backend: RpcBackend,
+  { config, platform }: NodeOptions,
+): RemoteExec {
   const { clock, processes, log } = platform;
   return new RemoteExec({
     nodeName: config.nodeName,
     backend,
     clock,
     processes,
+    checkMayRun: agent.checkMayRunWorkloads,
     logger: log.logger.named("agent"),
   });
 }

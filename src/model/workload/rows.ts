@@ -1,5 +1,4 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
-import type { SnapshotOrigin } from "../objects.ts";
 import type { ResourceRow } from "../resources.ts";
 import type { CodedError, CodedMessage, CodedOutcome, StoredCode } from "../stored-explanations.ts";
 import type { AutoscaleRecord } from "./autoscaling.ts";
@@ -26,6 +25,12 @@ import type {
  * that it survives a leader change. IDs are 25 base-36 characters, and times are Unix milliseconds.
  */
 type Row = ObjectRow;
+
+/** The cluster that wrote a snapshot, and the index at which it did. */
+export interface SnapshotOrigin {
+  readonly clusterId: string;
+  readonly index: number;
+}
 
 /** The singleton cluster row. Its ID is the cluster ID. */
 export interface ClusterRow extends Row {

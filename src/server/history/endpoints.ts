@@ -342,8 +342,9 @@ export class PastKeys {
   }
 
   /** A reader that was admitted later must not learn a secret that was replaced before. */
-  #mayShow({ key, value }: KvEntry): boolean {
-    return this.#present.get(key)?.value === value || (this.#options.canSeePast?.(key) ?? true);
+  #mayShow(entry: KvEntry): boolean {
+    if (this.#options.canSeePast?.(entry.key) ?? true) return true;
+    return this.#present.get(entry.key)?.value === entry.value;
   }
 
   *#rewind(point: AbsolutePoint): Generator<void, void> {

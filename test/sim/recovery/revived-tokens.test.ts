@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { REVIVED_TOKENS_NOTICE } from "../../../src/model/index.ts";
+import { KEPT_ACLS_NOTE, REVIVED_TOKENS_NOTICE } from "../../../src/model/index.ts";
+import type { WorldAgent } from "../world/interfaces.ts";
 import { runSite, type Site } from "./site.ts";
 
 const WITH_ACLS = { featureNames: ["acls"] };
@@ -22,18 +23,50 @@ async function revokeToken({ client, world }: Site) {
     assert.ok(output.includes(`${revoked.AccessorID} (global-management) leaked`), output);
     assert.ok(!output.includes(revoked.SecretID) && !output.includes(kept.AccessorID), output);
   };
-  return { atMs, checkOutput };
+  const newer = await create("newer");
+  await world.scheduler.sleep(1_000);
+  /** Returns whether the revoked, the kept and the newer token are valid on a server. */
+  const listValid = ({ running }: WorldAgent): boolean[] => {
+    assert.ok(running !== undefined && "state" in running);
+    const { acl } = running.state;
+    return [revoked, kept, newer].map(({ AccessorID }) => !!acl.get("aclTokens", AccessorID).value);
+  };
+  return { atMs, checkOutput, listValid };
 }
 
-describe("a recovery that undoes the deletion of a token [slow]", () => {
+describe("a recovery that goes back behind the deletion of a token [slow]", () => {
+  it("keeps the current tokens", () =>
+    runSite(WITH_ACLS, async (site) => {
+      const { atMs, listValid } = await revokeToken(site);
+      const [server] = site.servers;
+      const plan = await site.modules.runRecover(site.world, server, { atMs });
+      assert.ok(plan.output.includes(KEPT_ACLS_NOTE), plan.output);
+      await site.recover(server, "done", { atMs });
+      await site.checkRecovered();
+      assert.deepEqual(listValid(server), [false, true, true]);
+    }));
+
+  it("keeps the current tokens on a stopped server", () =>
+    runSite(WITH_ACLS, async (site) => {
+      const { atMs, listValid } = await revokeToken(site);
+      const [server] = site.servers;
+      site.kill(...site.servers);
+      await site.recoverStopped(server, atMs);
+      server.start();
+      assert.ok(await site.world.until(() => site.world.leader() === server, 60_000));
+      assert.deepEqual(listValid(server), [false, true, true]);
+    }));
+});
+
+describe("a recovery that is asked to undo the deletion of a token [slow]", () => {
   it("lists the token in its plan, and when it is carried out", () =>
     runSite(WITH_ACLS, async (site) => {
       const { atMs, checkOutput } = await revokeToken(site);
       const [server] = site.servers;
-      const plan = await site.modules.runRecover(site.world, server, { atMs });
+      const plan = await site.modules.runRecover(site.world, server, { atMs, restoresAcls: true });
       assert.equal(plan.outcome, "unconfirmed");
       checkOutput(plan.output);
-      checkOutput(await site.recover(server, "done", { atMs }));
+      checkOutput(await site.recover(server, "done", { atMs, restoresAcls: true }));
       await site.checkRecovered();
     }));
 
@@ -41,7 +74,7 @@ describe("a recovery that undoes the deletion of a token [slow]", () => {
     runSite(WITH_ACLS, async (site) => {
       const { atMs, checkOutput } = await revokeToken(site);
       site.kill(...site.servers);
-      checkOutput(await site.recoverStopped(site.servers[0], atMs));
+      checkOutput(await site.recoverStopped(site.servers[0], atMs, true));
     }));
 
   it("warns if the deletion may be among the writes of lost servers", () =>

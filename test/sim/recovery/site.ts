@@ -78,14 +78,14 @@ export class Site {
   }
 
   /** Runs `kvorum recover -force -yes` on a server whose agent is stopped. Returns the output. */
-  async recoverStopped(agent: WorldAgent, atMs?: number): Promise<string> {
+  async recoverStopped(agent: WorldAgent, atMs?: number, restoresAcls = false): Promise<string> {
     const lines: unknown[] = [];
     const platform = this.world.createOperatorPlatform([agent]);
     const access = { ...platform, masters: [], env: {} };
     this.world.allowNewEpochs();
     const outcome = await this.modules.recoverStoppedServer(
       { platform, access, directory: agent.disk.dataDir, keyFile: "", address: "" },
-      { from: [], keep: "", isConfirmed: true, isForced: true, atMs },
+      { from: [], keep: "", isConfirmed: true, isForced: true, atMs, restoresAcls },
       { print: (...items) => lines.push(...items), onProgress: async () => {} },
     );
     assert.equal(outcome, "done", lines.join("\n"));

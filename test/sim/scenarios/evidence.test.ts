@@ -174,7 +174,10 @@ describe("the evidence in the status [slow]", () => {
       await world.scheduler.sleep(75_000);
       for (const server of world.servers) {
         const overview = await readOverview(server);
-        assert.deepEqual(listProblems(overview), [`server-unhealthy ${outdated.name}`]);
+        // The key also admits a server to Raft.
+        const problem: string =
+          server === outdated ? "no-leader" : `server-unhealthy ${outdated.name}`;
+        assert.deepEqual(listProblems(overview), [problem]);
         assert.ok(overview.Nodes.every(({ Condition }) => Condition !== "down"));
         const texts = overview.RepeatedWarnings?.map(({ Text }) => Text).join("\n") ?? "";
         assert.match(texts, /from=[\d.:]+ \(s\d\) .*could decrypt/);

@@ -31,7 +31,7 @@ export const HTTP_SETTINGS = {
   ),
   allowAdminFrom: stringListSetting(
     "http_config.allow_admin_from",
-    "Networks (CIDR) whose clients may administer a restricted swarm, in addition to root and the agent's user.",
+    "Networks (CIDR) whose clients may administer the cluster, in addition to root and the agent's user.",
     {
       own: true,
     },

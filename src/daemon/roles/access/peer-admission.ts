@@ -39,7 +39,8 @@ export class PeerAdmission implements RpcAdmission {
   readonly #config: PeerAdmissionConfig;
   readonly #tls: TlsState;
   readonly #keys = new PeerKeys();
-  readonly #networks: Readonly<Record<PoolKind, PeerNetworks>>;
+  readonly #namedNetworks: Readonly<Record<PoolKind, PeerNetworks | undefined>>;
+  readonly #defaultNetworks: PeerNetworks;
   /** Whether other machines can connect from networks that the operator has not named. */
   readonly #isReachableByStrangers: boolean;
   #rpc: Pick<RpcTransport, "applyKeyChange"> | undefined;
@@ -49,9 +50,8 @@ export class PeerAdmission implements RpcAdmission {
     this.#config = config;
     this.#tls = tls;
     const lan = findNamedNetworks(config, "lan");
-    // An agent with such ACLs becomes open only by a reload, or between two swarms.
-    const unnamed = isAclDefaultDeny(config) ? LOOPBACK_PEERS : getDefaultNetworks(config);
-    this.#networks = { lan: lan ?? unnamed, wan: findNamedNetworks(config, "wan") ?? unnamed };
+    this.#namedNetworks = { lan, wan: findNamedNetworks(config, "wan") };
+    this.#defaultNetworks = getDefaultNetworks(config);
     this.#isReachableByStrangers = lan === undefined && listensBeyondLoopback(config);
   }
 
@@ -72,7 +72,7 @@ export class PeerAdmission implements RpcAdmission {
 
   /** Throws an error with code `config` if any machine could join, and so evade the ACLs. */
   checkProtectsAcls(): void {
-    if (!isAclDefaultDeny(this.#config) || !this.#admitsStrangers) return;
+    if (!this.#mustProtectAcls || !this.#admitsStrangers) return;
     throw new KvorumError(
       "config",
       `ACLs deny by default, but any machine could join this cluster as a server and read every key and token. ${REMEDIES}`,
@@ -91,7 +91,9 @@ export class PeerAdmission implements RpcAdmission {
   /** Returns why a peer's IP address is refused, or `undefined` if it is not. */
   findAddressRefusal(pool: PoolKind, ip: string): string | undefined {
     if (!this.#isOpen) return undefined;
-    const { subnets, refusal } = this.#networks[pool];
+    // An agent that must protect its ACLs becomes open only by a reload, or between two swarms.
+    const unnamed = this.#mustProtectAcls ? LOOPBACK_PEERS : this.#defaultNetworks;
+    const { subnets, refusal } = this.#namedNetworks[pool] ?? unnamed;
     if (matchesAnySubnet(subnets, ip)) return undefined;
     return `The address ${unmapIpv4Address(ip)} is ${refusal}. Use a gossip key (encrypt) or certificates, or add its network to serf_${pool}_allowed_cidrs`;
   }
@@ -146,6 +148,11 @@ export class PeerAdmission implements RpcAdmission {
 
   get #requiresKey(): boolean {
     return this.#keys.get("lan") !== undefined && this.#config.gossip.verifyIncoming;
+  }
+
+  /** An agent with a key is open only while its cluster turns that key on, one agent at a time. */
+  get #mustProtectAcls(): boolean {
+    return isAclDefaultDeny(this.#config) && this.#keys.get("lan") === undefined;
   }
 
   get #isOpen(): boolean {

@@ -11,6 +11,7 @@ import { MEMBERSHIP_ROUTES } from "../../../../src/api/docker/cluster.ts";
 import { READ_ROUTES, WRITE_ROUTES } from "../../../../src/api/docker/swarm/routes.ts";
 import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import type { SwarmMembership } from "../../../../src/daemon/lifecycle/membership.ts";
+import { createCsr } from "../../../../src/lib/pki/index.ts";
 import { createRealPlatform, TlsContext } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
@@ -90,7 +91,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
   }
 
   /** Connects to the manager's RPC port with the worker's certificate. */
-  async function rpcAsWorker(): Promise<RpcTransport> {
+  async function rpcAsWorker(agentId: string = randomUUID()): Promise<RpcTransport> {
     const { identity } = readMembership(worker);
     assert.ok(identity !== undefined);
     const own = { cert: Buffer.from(identity.certificate), key: Buffer.from(identity.key) };
@@ -114,7 +115,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     return scope.use(
       await RpcTransport.start({
         platform,
-        id: asNodeId(randomUUID()),
+        id: asNodeId(agentId),
         name: "copy",
         datacenter: "dc1",
         bind: "",
@@ -237,7 +238,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
       const denial = /^403 .*uid 65534/;
       for (const machine of [manager, worker]) {
         const endpoint = await asNobody(t, http(machine));
-        await assertRoutes(endpoint, denial, ["admin", "bootstrap"]);
+        await assertRoutes(endpoint, denial, ["programs", "admin", "bootstrap"]);
         await assertEngineDenies(await asNobody(t, http(machine, ENGINE_PORT)), denial);
         assert.match(
           await send(endpoint, "GET", "/v1/watch?on=/v1/engine/services"),
@@ -251,10 +252,12 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     },
   );
 
-  it("rejects browser requests to privileged routes on both listeners", async () => {
+  it("rejects requests of other sites to every route on both listeners", async () => {
     const headers = { Host: "site.example:8500", Origin: "http://site.example:8500" };
     await assertRoutes({ ...http(manager), headers }, /^403 .*web pages/, [
+      "open",
       "registration",
+      "programs",
       "admin",
       "bootstrap",
     ]);
@@ -299,25 +302,11 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     assert.match((await worker.try(["swarm", "join-token", "manager"])).err, /not a swarm manager/);
   });
 
-  it("warns about unrestricted access until swarm update --restrict-access is run", async () => {
-    await manager.run(["swarm", "update", "--restrict-access=false"]);
-    assert.match(await send(http(worker), "GET", "/v1/snapshot"), /^200/);
-    await manager.stop();
-    await manager.start();
-    await until("the warning is logged", () =>
-      manager.program.log().includes("swarm update --restrict-access"),
-    );
-    assert.match(
-      await send(http(manager, ENGINE_PORT), "GET", "/info"),
-      /WARNING: This swarm is not restricted/,
-    );
-
-    await manager.run(["swarm", "update", "--restrict-access"]);
-
-    await until("the worker is denied", async () =>
-      (await send(http(worker), "GET", "/v1/snapshot")).startsWith("403"),
-    );
-    assert.doesNotMatch(await send(http(manager, ENGINE_PORT), "GET", "/info"), /not restricted/);
+  it("cannot be opened with swarm update --restrict-access=false", async () => {
+    const { code, err } = await manager.try(["swarm", "update", "--restrict-access=false"]);
+    assert.equal(code, 1);
+    assert.match(err, /always restricted.*allow_admin_from/);
+    assert.match(await send(http(worker), "GET", "/v1/snapshot"), /^403/);
   });
 
   it("does not promote a worker that restarts as a server", async () => {
@@ -339,8 +328,9 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     await until("the worker is active", async () => (await worker.state()) === "active");
   });
 
-  it("disconnects a removed worker and rejects its certificate until it joins again", async () => {
+  it("disconnects a removed worker and rejects its certificate even after it joins again", async () => {
     const rpc = await rpcAsWorker();
+    const asOldNode = await rpcAsWorker(targets.agentId);
     const server = { address: targets.server.serverAddress };
     const { meta } = await rpc.call(server, "KV.Get", { key: "absent", options: READ } as never);
     const blocked = assert.rejects(
@@ -370,5 +360,13 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     await worker.run(["swarm", "leave"]);
     await worker.join(manager, "worker");
     await worker.run(["kv", "put", "back", "yes"]);
+
+    const { nodeId } = readMembership(worker);
+    for (const method of Object.keys(RPC_METHODS) as MethodName[])
+      assert.equal(await isDenied(rpc, method, nodeId), !allowed.includes(method), method);
+    const { request: signingRequest } = await createCsr();
+    await assert.rejects(asOldNode.requestCertificate(server.address, signingRequest), {
+      code: "permission-denied",
+    });
   });
 });

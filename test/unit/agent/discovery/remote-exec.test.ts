@@ -9,6 +9,7 @@ import {
   bytesToByteString,
   utf8ToByteString,
 } from "../../../../src/lib/util/byte-string.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { MethodRequest, RpcBackend } from "../../../../src/model/index.ts";
 import { createTempDirectory, isAlive, removeDirectory } from "../../../support/processes.ts";
@@ -49,9 +50,11 @@ describe("RemoteExec", () => {
   let keys: FakeKvStore;
   let directory = "";
   let exec: RemoteExec;
+  let admitsStrangers = false;
   const log: string[] = [];
 
   beforeEach(() => {
+    admitsStrangers = false;
     scope = new Scope();
     directory = createTempDirectory("exec");
     log.length = 0;
@@ -65,6 +68,9 @@ describe("RemoteExec", () => {
         backend: keys.backend,
         clock: platform.clock,
         processes: platform.processes,
+        checkMayRun: () => {
+          if (admitsStrangers) throw new KvorumError("permission-denied", "any machine can join");
+        },
         logger: platform.log.logger,
       }),
     );
@@ -111,6 +117,14 @@ describe("RemoteExec", () => {
       assert.equal(keys.output, output);
     });
   }
+
+  it("runs nothing while any machine could have sent the job", async () => {
+    admitsStrangers = true;
+    submitJob({ Command: "true" });
+
+    await until("the job is refused", () => log.join("").includes("any machine can join"));
+    assert.deepEqual([...keys.values.keys()], ["_rexec/s1/job"]);
+  });
 
   it("sends long output completely in 4 KiB chunks", async () => {
     submitJob({ Command: "seq 1 40000" });

@@ -22,7 +22,6 @@ const HANDLED = { value: "handled" };
 interface Setup {
   /** `undefined` if the server has no state yet. */
   readonly restricted: boolean | undefined;
-  readonly restrictedOnLeader?: boolean | KvorumError;
   readonly acls?: boolean;
   readonly certificates?: boolean;
 }
@@ -69,18 +68,9 @@ function createPeer(
 }
 
 function createRestrictedBackend(setup: Setup, peer: RpcPeer): RpcBackend {
-  const { restrictedOnLeader = setup.restricted } = setup;
-  const call = async (
-    method: MethodName,
-    { sample }: { readonly sample?: boolean },
-  ): Promise<unknown> => {
-    if (method !== "Swarm.Restricted" || sample === true) return HANDLED;
-    if (restrictedOnLeader instanceof KvorumError) throw restrictedOnLeader;
-    return { value: restrictedOnLeader };
-  };
-  const stream = async (): Promise<unknown> => HANDLED;
+  const handle = async (): Promise<unknown> => HANDLED;
   return createGuard(setup).restrict(
-    { call, saveSnapshot: stream, restoreSnapshot: stream } as RpcBackend,
+    { call: handle, saveSnapshot: handle, restoreSnapshot: handle } as RpcBackend,
     peer,
   );
 }
@@ -95,11 +85,10 @@ async function isHandled(run: () => unknown): Promise<boolean> {
 }
 
 const call = (backend: RpcBackend, method: MethodName, changes: object = {}): unknown =>
-  backend.call(method, { ...buildRpcSample(method, TARGETS), sample: true, ...changes } as never);
+  backend.call(method, { ...buildRpcSample(method, TARGETS), ...changes } as never);
 
 describe("every RPC method and stream", () => {
   const all: readonly MethodClass[] = ["open", "own", "admin", "managers"];
-  const noLeader = new KvorumError("no-leader", "No cluster leader");
   const matrix: readonly (readonly [string, Setup, string, readonly MethodClass[]])[] = [
     ["a worker of a restricted swarm", { restricted: true }, "owner", ["open", "own"]],
     ["a worker that names another node", { restricted: true }, "other", ["open"]],
@@ -109,31 +98,8 @@ describe("every RPC method and stream", () => {
       "owner",
       ["open", "own", "admin"],
     ],
-    ["a worker of an unrestricted swarm", { restricted: false }, "owner", all],
-    [
-      "a worker that names another node of an unrestricted swarm",
-      { restricted: false },
-      "other",
-      ["open", "admin", "managers"],
-    ],
-    [
-      "a worker under a leader of an older version",
-      { restricted: false, restrictedOnLeader: new KvorumError("not-found", "") },
-      "owner",
-      all,
-    ],
-    [
-      "a worker at a server with stale state",
-      { restricted: false, restrictedOnLeader: true },
-      "owner",
-      ["open", "own"],
-    ],
-    [
-      "a worker at a server without state or leader",
-      { restricted: undefined, restrictedOnLeader: noLeader },
-      "owner",
-      ["open", "own"],
-    ],
+    ["a worker of a swarm of format 2", { restricted: false }, "owner", ["open", "own"]],
+    ["a worker at a server without state", { restricted: undefined }, "owner", ["open", "own"]],
     ["a removed worker", { restricted: true, acls: true }, "removed", []],
     [
       "a client of a cluster formed from configuration files",

@@ -15,6 +15,9 @@ function buildRules(team: Team): string {
     ...resources.map((resource) => `${resource}_prefix "" { policy = "read" }`),
     ...resources.map((resource) => `${resource}_prefix "${other}" { policy = "deny" }`),
     ...["recent/", "kept/"].flatMap((prefix) => [
+      // Past values need write access.
+      `key_prefix "${prefix}é-${team}/" { policy = "write" }`,
+      `key "${prefix}tree/${team}" { policy = "write" }`,
       `key_prefix "${prefix}é-${other}/" { policy = "deny" }`,
       `key "${prefix}tree/${other}" { policy = "deny" }`,
     ]),

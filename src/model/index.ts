@@ -44,7 +44,6 @@ export * from "./options.ts";
 export * from "./pages.ts";
 export * from "./registration-ids.ts";
 export * from "./removals.ts";
-export * from "./removed-agents.ts";
 export * from "./resource-methods.ts";
 export * from "./resources.ts";
 export * from "./revived-tokens.ts";
@@ -60,6 +59,7 @@ export {
   isWildcardAddress,
 } from "./service-rules.ts";
 export type * from "./session.ts";
+export type * from "./snapshot-origin.ts";
 export * from "./stored-explanations.ts";
 export type * from "./txn.ts";
 export * from "./usage/buffers.ts";

@@ -1,7 +1,6 @@
 import { type FairQueue, isSameSecret, parseAddress } from "../lib/platform/index.ts";
 import { appendToGroup } from "../lib/util/collections/maps.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { addRemovals } from "../model/index.ts";
 import {
   type ClusterRow,
   generateSwarmId,
@@ -13,6 +12,7 @@ import {
 } from "../model/workload/index.ts";
 import { deriveNodeId, type OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
+import { addRemovals } from "./control/index.ts";
 import { getNodeStatusCode } from "./plan/index.ts";
 
 /**

@@ -1,5 +1,6 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
 import type { ResourceRow } from "../resources.ts";
+import type { SnapshotOrigin } from "../snapshot-origin.ts";
 import type { CodedError, CodedMessage, CodedOutcome, StoredCode } from "../stored-explanations.ts";
 import type { AutoscaleRecord } from "./autoscaling.ts";
 import type { CertificateRow } from "./certificates.ts";
@@ -25,12 +26,6 @@ import type {
  * that it survives a leader change. IDs are 25 base-36 characters, and times are Unix milliseconds.
  */
 type Row = ObjectRow;
-
-/** The cluster that wrote a snapshot, and the index at which it did. */
-export interface SnapshotOrigin {
-  readonly clusterId: string;
-  readonly index: number;
-}
 
 /** The singleton cluster row. Its ID is the cluster ID. */
 export interface ClusterRow extends Row {

@@ -12,6 +12,7 @@ export {
   getNodeHostname,
   listRows,
 } from "./references.ts";
+export { addRemovals } from "./removed-agents.ts";
 export { findSecretOrConfig } from "./secrets-configs.ts";
 export { listFileReferences } from "./services/dependencies.ts";
 export { DEFAULT_SWARM_SPEC, listIgnoredSwarmSettings } from "./swarm-spec.ts";

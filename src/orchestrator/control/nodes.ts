@@ -1,4 +1,3 @@
-import { addRemovals } from "../../model/index.ts";
 import type { ControlRequest, NodeRow } from "../../model/workload/index.ts";
 import {
   deriveNodeId,
@@ -10,6 +9,7 @@ import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
 import { revokeManagerCredentials } from "./cluster.ts";
 import { createOutOfSequenceError, createPreconditionError } from "./errors.ts";
 import { findNode, isCurrentVersion, listRows } from "./references.ts";
+import { addRemovals } from "./removed-agents.ts";
 import type { Transaction } from "./transaction.ts";
 
 /**

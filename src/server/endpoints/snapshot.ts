@@ -11,6 +11,7 @@ import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
 import { toAsyncIterable, toPageStream } from "../../lib/util/page-stream.ts";
+import type { SnapshotOrigin } from "../../model/index.ts";
 import {
   createUpgradeRequiredError,
   getCaller,
@@ -19,7 +20,6 @@ import {
   SAFE_TO_REPEAT,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
-import type { SnapshotOrigin } from "../../model/workload/index.ts";
 import { type CallCancellation, createCancelledError } from "../cancel.ts";
 import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";

@@ -12,7 +12,6 @@ import {
 import type { Clock, TlsPeer } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { findRevocationTime } from "../../../model/index.ts";
 import {
   type ClusterRow,
   getAgentCa,
@@ -272,4 +271,11 @@ export function serveCertificateRequests({
   };
   update();
   return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };
+}
+
+/** Returns the Unix time in milliseconds up to which an agent's certificates are revoked, if any. */
+function findRevocationTime(cluster: ClusterRow | undefined, agentId: string): number | undefined {
+  const times = [cluster?.removedAgents?.[agentId], cluster?.rejoinedAgents?.[agentId]];
+  // An ID such as `constructor` finds a property of every object.
+  return times.find((time) => typeof time === "number");
 }

@@ -1,7 +1,7 @@
 // Going back in time must grant nothing, so a restore of the cluster's own past keeps its ACLs.
 
+import type { SnapshotOrigin } from "../../../model/index.ts";
 import { ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
-import type { SnapshotOrigin } from "../../../model/workload/index.ts";
 import type { ObjectRows } from "../objects/table.ts";
 import type { Steps } from "../steps.ts";
 import { WATCH_TOPICS } from "../topics.ts";

@@ -8,7 +8,7 @@ import {
   type Schema,
   stringSchema,
 } from "../../../lib/util/schema.ts";
-import type { SnapshotOrigin } from "../../../model/workload/index.ts";
+import type { SnapshotOrigin } from "../../../model/index.ts";
 
 export interface KeepOptions {
   /** Accessor ID of the token that requested the restore; empty without ACLs. */

@@ -1,7 +1,8 @@
 // Keeps a snapshot from granting what its caller, or the holder of an old token, does not have.
 import { KvorumError } from "../../../lib/util/errors.ts";
+import type { SnapshotOrigin } from "../../../model/index.ts";
 import { createUpgradeRequiredError, hasFeature } from "../../../model/index.ts";
-import type { ClusterRow, SnapshotOrigin } from "../../../model/workload/index.ts";
+import type { ClusterRow } from "../../../model/workload/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { isOwnPast, type KeepOptions, type StateStore } from "../../state/index.ts";
 

@@ -1,4 +1,4 @@
-import type { ClusterRow } from "./workload/index.ts";
+import type { ClusterRow } from "../../model/workload/index.ts";
 
 type Removals = NonNullable<ClusterRow["removedAgents"]>;
 
@@ -14,14 +14,4 @@ export function addRemovals(
     .filter(([id]) => !added.some(([addedId]) => addedId === id))
     .sort(([, a], [, b]) => b - a);
   return Object.fromEntries([...added, ...others].slice(0, MAX_REMOVALS));
-}
-
-/** Returns the Unix time in milliseconds up to which an agent's certificates are revoked, if any. */
-export function findRevocationTime(
-  cluster: ClusterRow | undefined,
-  agentId: string,
-): number | undefined {
-  const times = [cluster?.removedAgents?.[agentId], cluster?.rejoinedAgents?.[agentId]];
-  // An ID such as `constructor` finds a property of every object.
-  return times.find((time) => typeof time === "number");
 }

@@ -157,7 +157,7 @@ export const KEY_HISTORY_METHODS = {
     { ...selection, at: optional(point), partial: booleanSchema },
     returns<HistoryRows<KvEntry | KeySelection>>(),
   ),
-  /** Lists up to `limit` changes that an undo can name, newest first. Servers before 0.7.0 lack it. */
+  /** Lists up to `limit` changes that an undo can name, newest first. */
   "History.Changes": defineMethod(
     HISTORY_LIST,
     { ...selection, limit: nonNegativeIntSchema },

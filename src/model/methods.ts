@@ -539,11 +539,11 @@ export const RPC_METHODS = {
   ),
   /** Returns the log version that all servers support. */
   "Status.LogVersion": defineMethod(ACTION, {}, returns<number>()),
-  /** Returns the store's epoch and index, or nothing while a server is too old for write IDs. */
+  /** Returns the store's epoch and index. */
   "Status.WriteMark": defineMethod(
     { ...LEADER_QUERY, rateLimits: "none" },
     {},
-    returns<IssuedMark | undefined>(),
+    returns<IssuedMark>(),
   ),
   "Status.Peers": defineMethod(
     RAFT_STATUS,

@@ -21,8 +21,6 @@ export const CERTIFICATE_EXPIRY_TAG = "cert_exp";
 export const CERTIFICATE_KIND_TAG = "cert_kind";
 /** The gossip tag of a server whose certificate its peers would refuse: `issuer` or `name`. */
 export const CERTIFICATE_FAULT_TAG = "cert_err";
-/** The gossip tag with which agents of 0.5.0 report an unusable key file or a failed rotation. */
-export const KEY_FAILURE_TAG = "key_err";
 
 /**
  * The gossip tag of an agent whose last reload has failed. It omits the error, which may quote a

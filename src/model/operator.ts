@@ -112,7 +112,7 @@ export interface ServerStats {
   readonly servers: readonly string[];
   /** Highest log format version that the server can read. */
   readonly logVersion?: number;
-  /** The server's version of Kvorum. Absent before 0.7.0. */
+  /** The server's version of Kvorum. */
   readonly release?: string;
   /** The server's Raft role and progress. */
   readonly raft?: RaftProgress;
@@ -127,13 +127,13 @@ export interface ServerStats {
   /** The epochs that have run beside this one, which is therefore not a rebuild of them. */
   readonly rivalEpochs?: readonly string[];
   readonly condition?: DataCondition;
-  /** The problems that the server has found in itself. Version 0.5.0 sends only `condition`. */
+  /** The problems that the server has found in itself. */
   readonly problems?: readonly ClusterProblem[];
   /** Set while the server knows no leader. */
   readonly leaderless?: LeaderlessPeriod;
   /** Only a leader sets this. */
   readonly replication?: ReplicationHealth;
-  /** The server's clock in Unix milliseconds. This and the following are absent before 0.7.0. */
+  /** The server's clock in Unix milliseconds. */
   readonly wallMs?: number;
   /** The leader with which the server is in contact. */
   readonly leaderId?: string | undefined;

@@ -25,7 +25,7 @@ export interface ReadOptions {
    * monotonic.
    */
   readonly minAppliedIndex?: number | undefined;
-  /** The epoch of `minAppliedIndex`, if known. A 0.5.0 server compares only the index. */
+  /** The epoch of `minAppliedIndex`, if known. */
   readonly floorEpoch?: string | undefined;
   /** Maximum time to block. 0 selects the default of 5 minutes. */
   readonly maxWaitMs: number;
@@ -57,7 +57,7 @@ export interface ReadMeta {
   readonly index: number;
   /** The index that the result depends on, if that is above `index`, as for a prepared query. */
   readonly dataIndex?: number;
-  /** The epoch of the indexes. A 0.5.0 server reports none. */
+  /** The epoch of the indexes. */
   readonly epoch?: string | undefined;
   /** Milliseconds since the responding server last heard from the leader, or 0 on the leader. */
   readonly lastContactMs: number;

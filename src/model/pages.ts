@@ -1,7 +1,6 @@
 import { collectPages, mapPages, type PageStream, prependPages } from "../lib/util/page-stream.ts";
 import type { MethodProperties, PageFormat } from "./method.ts";
 import { type MethodResponse, type MethodsWith, RPC_METHODS } from "./methods.ts";
-import { LIST_PAGES } from "./page-formats.ts";
 import type { EngineResponse } from "./workload/calls.ts";
 
 export type PagedMethodName = MethodsWith<{ pages: object }>;
@@ -24,11 +23,6 @@ export function isPagedMethod(method: string): method is PagedMethodName {
 
 export function getPageFormat(method: PagedMethodName): PageFormat<unknown> {
   return PAGED_METHODS[method].pages;
-}
-
-/** Returns true if the method's result is the plain concatenation of its pages. */
-export function isPlainList(method: PagedMethodName): boolean {
-  return getPageFormat(method) === LIST_PAGES;
 }
 
 /** Returns the pages that follow a response, or `undefined` if the response is complete. */

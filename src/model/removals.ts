@@ -31,7 +31,7 @@ export const IGNORE_TOMBSTONES_TIMESTAMP = Number.MAX_SAFE_INTEGER;
 /**
  * Converts cutoff timestamps from the agent's clock to the leader's clock. Deregistration times
  * come from the leader's clock, so the conversion keeps clock skew from affecting the comparison.
- * `sentAt` is the agent's time when it sent the request, and older agents omit it. `now` is the
+ * `sentAt` is the agent's time when it sent the request, if it is known. `now` is the
  * leader's current time.
  */
 export function convertCutoffsToLeaderClock(

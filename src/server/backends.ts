@@ -25,10 +25,7 @@ export function createServerBackends(
 ): ServerBackends {
   const { load, platform, rpc, settings } = context;
   const forwarding = dispatcher.backend("agent");
-  // Older agents give their writes no identity. Repeats are innermost, so other wrappers see one call.
-  const repeating = repeatWrites(forwarding, platform);
-  // A stopping server waits for all attempts of a write.
-  const drained = drainer.track(repeating);
+  const drained = drainer.track(forwarding);
   // The load report counts a call once, at the server where it enters the cluster.
   const getCounted = memoizeByObject((hello: RpcPeer["hello"]) => {
     const { name, datacenter } = hello;
@@ -38,7 +35,7 @@ export function createServerBackends(
   return {
     // The peer's role is checked first, so that a refused call reaches no other wrapper.
     getExternal: (peer) => rpc.restrict(getCounted(peer.hello), peer),
-    // The sending server has already checked, counted and identified the call.
+    // The sending server has already checked and counted the call.
     cluster: drainer.track(relayWhileInContact(context, dispatcher.backend("server"), forwarding)),
     // The own agent stops before the server does, so its writes need no draining.
     local: load.track(repeatWrites(dispatcher.backend("local"), platform), settings.nodeName),

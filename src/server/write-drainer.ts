@@ -4,8 +4,8 @@ import { RPC_METHODS, type RpcBackend } from "../model/index.ts";
 import { DRAIN_QUIET_MS, DRAIN_TIMEOUT_MS } from "./limits.ts";
 
 /**
- * Lets the writes of other agents finish before a server stops. Agents of earlier releases give
- * their writes no identity, and so cannot repeat one whose connection broke.
+ * Lets the writes of other agents finish before a server stops. An agent cannot repeat an action
+ * without a receipt, such as firing an event or removing a server, if its connection breaks.
  */
 export class WriteDrainer {
   readonly #clock: Clock;

@@ -352,7 +352,7 @@ export class RaftDriver implements RaftNode {
     this.#step({ kind: "receive", from, message });
     const { leader, time, term } = this.#engine.core;
     this.#contacts.recordContact(from, leader);
-    if (message.kind === "heartbeat" && from === leader) this.#unheardMs = message.silentMs ?? 0;
+    if (message.kind === "heartbeat" && from === leader) this.#unheardMs = message.silentMs;
     else if (message.kind === "timeout-now") this.#handover.beginProbation();
     else if (message.kind === "heartbeat-ok" && message.term === term)
       this.#handover.observeDelay((time - message.sent) * this.#tickMs);

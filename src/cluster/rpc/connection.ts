@@ -80,6 +80,7 @@ export class RpcConnection {
   readonly #replies = new ReplyReader();
   #hello: HelloMessage | undefined;
   #isCompact = false;
+  #isOutdated = false;
   #logVersion = 0;
   #receivedData = false;
   #securing = false;
@@ -155,6 +156,11 @@ export class RpcConnection {
   /** Whether the peer reads the compact forms of messages. */
   get isCompact(): boolean {
     return this.#isCompact;
+  }
+
+  /** Whether the peer's hello shows that it is older than the previous release. */
+  get isOutdated(): boolean {
+    return this.#isOutdated;
   }
 
   /** The peer's log version, or 0 if it announces none. */
@@ -394,8 +400,9 @@ export class RpcConnection {
     }
     if (kind !== FRAME_KIND.hello)
       throw new KvorumError("corrupt", `Cannot read handshake: frame ${kind} came first`);
-    const { hello, isCompact, logVersion } = decodeHello(body);
+    const { hello, isCompact, logVersion, isOutdated } = decodeHello(body);
     this.#logVersion = logVersion;
+    this.#isOutdated = isOutdated;
     const rejection = this.#host.refuse(hello, this);
     if (rejection !== undefined) {
       this.#rejectPeer(rejection);

@@ -2,7 +2,6 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { FRAME_KIND } from "./frames.ts";
 import type { IncomingCalls } from "./incoming-calls.ts";
 import type { OutgoingCalls } from "./outgoing-calls.ts";
-import type { PageSupport } from "./pages.ts";
 
 /** The recipients of a connection's frames: its outgoing and incoming calls. */
 export interface FrameHandlers {
@@ -22,7 +21,7 @@ export function dispatchFrame(
   const id = asCount(fields[0]);
   switch (kind) {
     case FRAME_KIND.call:
-      serving.call(id, fields[1], fields[2], readPageSupport(fields));
+      serving.call(id, fields[1], fields[2]);
       return true;
     case FRAME_KIND.open:
       serving.open(id, fields[1], fields[2]);
@@ -84,9 +83,4 @@ function asCount(value: unknown): number {
   if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0)
     throw new KvorumError("corrupt", "Cannot read frame: not a count");
   return value;
-}
-
-function readPageSupport(call: readonly unknown[]): PageSupport {
-  if (call[3] !== true) return "none";
-  return call[4] === true ? "packed" : "plain";
 }

@@ -1,8 +1,8 @@
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
-import { LOG_VERSION } from "../../model/index.ts";
-import { COMPACT_FORMS_VERSION } from "./compact/form.ts";
+import { LOG_VERSION, PREVIOUS_RELEASE } from "../../model/index.ts";
+import { COMPACT_FORMS_VERSION, PREVIOUS_FORMS_VERSION } from "./compact/form.ts";
 
 /** Identifies the protocol in the handshake, so that other protocols are detected immediately. */
 const MAGIC = "kvorum-rpc";
@@ -75,6 +75,8 @@ export function decodeHello(bytes: Uint8Array): {
   readonly isCompact: boolean;
   /** The peer's log version, or 0 if it announces none. */
   readonly logVersion: number;
+  /** Whether the hello shows that the peer is older than the previous release. */
+  readonly isOutdated: boolean;
 } {
   const value = decodeMsgpack(bytes);
   if (typeof value !== "object" || value === null) throw invalidHelloError();
@@ -105,7 +107,9 @@ export function decodeHello(bytes: Uint8Array): {
   )
     throw invalidHelloError();
   const hello = { purpose, id: asNodeId(id), name, datacenter, address };
-  return { hello, isCompact: forms === COMPACT_FORMS_VERSION, logVersion };
+  const isOutdated =
+    logVersion < PREVIOUS_RELEASE.logVersion || Number(forms) < PREVIOUS_FORMS_VERSION;
+  return { hello, isCompact: forms === COMPACT_FORMS_VERSION, logVersion, isOutdated };
 }
 
 /**

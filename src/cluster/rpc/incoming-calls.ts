@@ -11,7 +11,6 @@ import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import {
   getMorePages,
   isPagedMethod,
-  type PagedMethodName,
   RPC_METHODS,
   type RpcBackend,
   SENDING_AGENT,
@@ -23,7 +22,7 @@ import { PageSender } from "./kept-pages.ts";
 import * as limits from "./limits.ts";
 import type { RpcMetrics } from "./metrics.ts";
 import { PLAIN_PAGES } from "./page-codec.ts";
-import { encodeWholeReply, OutgoingPages, type PageSupport } from "./pages.ts";
+import { OutgoingPages } from "./pages.ts";
 import { encodeError } from "./remote-error.ts";
 import { isStateRead, ReplyWriter } from "./replies.ts";
 import { ReplyPacer } from "./reply-pacer.ts";
@@ -98,7 +97,7 @@ export class IncomingCalls {
   }
 
   /** Runs a call. `name` is a method or the number of a compact form. */
-  call(id: number, name: unknown, fields: unknown, support: PageSupport): void {
+  call(id: number, name: unknown, fields: unknown): void {
     const form = typeof name === "number" ? CALL_FORMS[name] : undefined;
     const method = form?.method ?? name;
     const request =
@@ -147,11 +146,8 @@ export class IncomingCalls {
           more[Symbol.dispose]();
           this.#fail(id, new KvorumError("unavailable", "Server is closing"));
         } else
-          runInBackground(
-            support !== "none"
-              ? this.#respondInPages(id, value as object, more, support)
-              : this.#respondWhole({ id, method }, value as object, more),
-            (error) => this.#fail(id, error),
+          runInBackground(this.#respondInPages(id, value as object, more), (error) =>
+            this.#fail(id, error),
           );
       },
       (error: unknown) => this.#fail(id, error),
@@ -172,16 +168,11 @@ export class IncomingCalls {
     else budget.defer(() => this.#respond(id, value));
   }
 
-  async #respondInPages(
-    id: number,
-    response: object,
-    more: PageStream<unknown>,
-    support: PageSupport,
-  ): Promise<void> {
+  async #respondInPages(id: number, response: object, more: PageStream<unknown>): Promise<void> {
     using _ = more;
     const { outbox, clock } = this.#options;
     const { encode } = this.#running.get(id)?.form?.pages ?? PLAIN_PAGES;
-    const isPacked = support === "packed" && isStateRead(response);
+    const isPacked = isStateRead(response);
     const first = isPacked ? { value: undefined, firstPage: encode(response.value) } : undefined;
     const reply = encodeMessage([id, { ...response, ...first, more: undefined }, true], "Answer");
     using _list = isPacked ? this.#pageSender.openList() : undefined;
@@ -197,18 +188,6 @@ export class IncomingCalls {
     }
     this.#downloads.delete(id);
     if (this.#running.delete(id)) this.#endDownload(end);
-  }
-
-  async #respondWhole(
-    call: { readonly id: number; readonly method: PagedMethodName },
-    response: object,
-    more: PageStream<unknown>,
-  ): Promise<void> {
-    this.#running.set(call.id, { cancel: () => more[Symbol.dispose]() });
-    const pieces = await encodeWholeReply(this.#options.clock, call, response);
-    if (!this.#running.delete(call.id)) return;
-    this.#options.outbox.bulkPieces(FRAME_KIND.reply, pieces);
-    this.#checkBacklog();
   }
 
   #sign(id: number, request: unknown): void {

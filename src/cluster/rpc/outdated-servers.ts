@@ -21,6 +21,11 @@ interface Refusal {
 
 type ServerLink = Pick<RpcConnection, "logVersion" | "closed" | "call" | "fail">;
 
+/** Returns the reason to refuse an outdated peer that is not a server of this cluster. */
+export function describeOutdatedAgent({ name }: HelloMessage): string {
+  return `Agent ${JSON.stringify(name)} is older than ${PREVIOUS_RELEASE.name}, and cannot work with ${KVORUM_VERSION}. Upgrade it`;
+}
+
 /**
  * Refuses servers that are older than the previous release, and tracks which of them still run.
  * Several releases have the previous log version, so such a server is also asked for its release.
@@ -39,8 +44,11 @@ export class OutdatedServers {
   }
 
   /** Returns the reason to refuse a server's connection, or `undefined` if it may be fine. */
-  check(hello: HelloMessage, logVersion: number): string | undefined {
-    if (logVersion < PREVIOUS_RELEASE.logVersion) return this.#refuse(hello, logVersion);
+  check(
+    hello: HelloMessage,
+    { logVersion, isOutdated }: Pick<RpcConnection, "logVersion" | "isOutdated">,
+  ): string | undefined {
+    if (isOutdated) return this.#refuse(hello, logVersion);
     if (logVersion > PREVIOUS_RELEASE.logVersion) this.#refusals.delete(hello.id);
     const refusal = this.#refusals.get(hello.id);
     const isRecent = refusal !== undefined && this.#clock.now() - refusal.at < RELEASE_RECHECK_MS;

@@ -93,7 +93,7 @@ export class OutgoingCalls {
       const form = formNumber < 0 ? undefined : CALL_FORMS[formNumber];
       const fields: unknown[] =
         form === undefined ? [id, method, request] : [id, formNumber, form.packRequest(request)];
-      // These fields allow a reply in pages, and in packed pages. Older servers ignore them.
+      // A server of the previous release sends pages only to a caller that asks with these fields.
       if (isPaged) fields.push(true, true);
       const body = encodeMessage(fields, "Request");
       const deadline = this.#deadlines.add(options.timeoutMs, () =>

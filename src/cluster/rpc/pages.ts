@@ -1,26 +1,12 @@
 import { type Clock, runPageStep } from "../../lib/platform/index.ts";
-import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
+import { decodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import type { PageStream } from "../../lib/util/page-stream.ts";
-import {
-  isPlainList,
-  joinPages,
-  type PagedMethodName,
-  streamResponsePages,
-} from "../../model/index.ts";
-import { encodeMessage } from "./frames.ts";
 import type { PageSender } from "./kept-pages.ts";
-import { MAX_RPC_MESSAGE_BYTES, PAGE_WINDOW } from "./limits.ts";
+import { PAGE_WINDOW } from "./limits.ts";
 import type { PageCodec } from "./page-codec.ts";
 import type { PageRunner } from "./page-turns.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
-
-/**
- * How a caller can receive a large reply. With `packed`, a read's first page is encoded like the
- * others, in the field `firstPage`, all pages are compact if the call is, and the caller keeps
- * pages on request (`kept-pages.ts`).
- */
-export type PageSupport = "none" | "plain" | "packed";
 
 /** The pages that follow a reply. A page is decoded, and replaced, only when the caller asks. */
 export class IncomingPages implements PageStream<unknown> {
@@ -136,48 +122,4 @@ export class OutgoingPages {
     outbox.batchUntilEndOfTick(clock);
     await this.#sender.send(id, bytes);
   }
-}
-
-/**
- * Encodes a paged response as one reply, for a peer of an earlier version. Returns the reply in
- * pieces. Rejects with code `too-large` as soon as it exceeds the message limit.
- */
-export async function encodeWholeReply(
-  clock: Clock,
-  call: { readonly id: number; readonly method: PagedMethodName },
-  response: object,
-): Promise<readonly Buffer[]> {
-  using stream = streamResponsePages(call.method, response);
-  const pages: unknown[] = [];
-  const encodedRows: Buffer[] = [];
-  let rowCount = 0;
-  let bytes = 0;
-  for (let page = await stream.next(); page !== undefined; page = await stream.next()) {
-    const encoded = await runPageStep(clock, () => encodeMsgpack(page));
-    bytes += encoded.length;
-    if (bytes > MAX_RPC_MESSAGE_BYTES - REPLY_OVERHEAD_BYTES)
-      throw new KvorumError(
-        "too-large",
-        `Answer of more than ${bytes} bytes is too large. Upgrade the agent that asked for it`,
-      );
-    if (isPlainList(call.method) && Array.isArray(page)) {
-      rowCount += page.length;
-      encodedRows.push(encoded.subarray(getArrayHeaderBytes(page.length)));
-    } else pages.push(page);
-  }
-  if (pages.length > 0)
-    return [encodeMessage([call.id, joinPages(call.method, response, pages)], "Answer")];
-  // The list is the last value of the reply, so its rows can follow a header for all of them.
-  const head = encodeMsgpack([call.id, { meta: Reflect.get(response, "meta"), value: null }]);
-  const arrayHeader = Buffer.from([MSGPACK_ARRAY_32, 0, 0, 0, 0]);
-  arrayHeader.writeUInt32BE(rowCount, 1);
-  return [head.subarray(0, -1), arrayHeader, ...encodedRows];
-}
-
-const MSGPACK_ARRAY_32 = 0xdd;
-/** Room for the call ID and the metadata of a reply. */
-const REPLY_OVERHEAD_BYTES = 1024 * 1024;
-
-function getArrayHeaderBytes(length: number): number {
-  return length < 16 ? 1 : length < 0x10000 ? 3 : 5;
 }

@@ -39,7 +39,7 @@ import * as limits from "./limits.ts";
 import { PROTOCOL_ERROR_LOG_INTERVAL_MS, PROTOCOL_ERROR_LOG_MAX_HOSTS } from "./limits.ts";
 import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
 import type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
-import { OutdatedServers } from "./outdated-servers.ts";
+import { describeOutdatedAgent, OutdatedServers } from "./outdated-servers.ts";
 import { PeerRegistry } from "./peers.ts";
 import { checkRequestFields } from "./request-versions.ts";
 import { snapshotRestoreResponseSchema } from "./requests.ts";
@@ -483,8 +483,10 @@ export class RpcTransport implements AsyncDisposable {
     const refusal = this.#authenticate(link, hello);
     if (refusal === undefined) {
       const rejection = this.#guard?.reject({ hello, certificate: link.peer });
-      if (rejection !== undefined || (link.dialed ?? hello).purpose !== "cluster") return rejection;
-      return this.outdatedServers.check(hello, link.logVersion);
+      if (rejection !== undefined) return rejection;
+      if ((link.dialed ?? hello).purpose === "cluster")
+        return this.outdatedServers.check(hello, link);
+      return link.isOutdated ? describeOutdatedAgent(hello) : undefined;
     }
     if (mayRequestCertificate(this.#security, link.peer, hello)) {
       link.restrict(refusal);

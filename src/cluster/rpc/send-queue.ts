@@ -25,10 +25,8 @@ interface LargeMessage extends Pick<SmallMessage, "onSent"> {
   readonly id: number;
   /** The message's frame kind, until its first part has been encoded. */
   kind?: number | undefined;
-  bytes: Uint8Array;
+  readonly bytes: Uint8Array;
   offset: number;
-  /** The pieces of the message that follow `bytes`. */
-  readonly rest?: Buffer[];
 }
 
 /**
@@ -115,14 +113,6 @@ export class RpcSendQueue {
    */
   async sendInOrder(kind: number, body: Uint8Array): Promise<void> {
     if (!this.#closed) await new Promise<void>((resolve) => this.bulk(kind, body, resolve));
-  }
-
-  /** Queues a message whose body is the concatenation of `pieces`, without copying them. */
-  bulkPieces(kind: number, pieces: readonly Buffer[]): void {
-    const bytes = Buffer.from([kind]);
-    this.#bulk.push({ id: this.#partId(), bytes, offset: 0, rest: [...pieces] });
-    this.#bulkBytes += pieces.reduce((sum, piece) => sum + piece.byteLength, bytes.byteLength);
-    this.#schedule();
   }
 
   /** Queues an encoded frame behind the other requests and responses. */
@@ -248,12 +238,7 @@ export class RpcSendQueue {
       if (message.offset >= message.bytes.byteLength) {
         this.#bulkBytes -= message.bytes.byteLength;
         message.onSent?.();
-        const piece = message.rest?.shift();
-        if (piece === undefined) continue;
-        message.bytes = piece;
-        message.offset = 0;
-      }
-      this.#started.push(message);
+      } else this.#started.push(message);
     }
     return bytes;
   }
@@ -268,7 +253,7 @@ function encodeNextPart(message: LargeMessage): Frame {
   const part = encodePartChunks({
     id: message.id,
     kind: message.kind,
-    last: end === message.bytes.byteLength && (message.rest?.length ?? 0) === 0,
+    last: end === message.bytes.byteLength,
     bytes: message.bytes.subarray(message.offset, end),
   });
   message.kind = undefined;

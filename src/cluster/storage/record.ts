@@ -17,7 +17,7 @@ import {
  *
  * Head record: crc u32 | sequence u48 | term u48 | last index u48 | last crc u32 | compacted to u48
  * | vote (UTF-8, remaining bytes). The term and index of a vote floor, if there is one, and the
- * commit index follow the vote, after spaces. Versions 0.5.0 and 0.6.0 ignore the commit index.
+ * commit index follow the vote, after spaces.
  * Earlier ones read the whole text as a vote for an unknown server.
  *
  * Each CRC covers the rest of its record. Each entry stores the CRC of the previous entry, and the

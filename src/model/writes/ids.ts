@@ -27,9 +27,9 @@ export interface WriteMark {
 }
 
 export interface IssuedMark extends WriteMark {
-  /** A lower bound on the time since the epoch began. Servers of 0.6.0 omit it. */
-  readonly minEpochAgeMs?: number;
-  /** The datacenter that stores global ACL objects, if that is another. Servers of 0.6.0 omit it. */
+  /** A lower bound on the time since the epoch began. */
+  readonly minEpochAgeMs: number;
+  /** The datacenter that stores global ACL objects, if that is another. */
   readonly aclPrimary?: string;
 }
 

@@ -109,7 +109,7 @@ export class ChangeScan {
     const wouldShowEnd = pendingPrefixLength >= this.#historyPrefixLength;
     const isUnfinished = changeId !== undefined && wouldShowEnd && !this.#finishedRuns.has(run);
     const repeat = isUnfinished ? this.#changesByOperation.get(operation) : undefined;
-    // A repeat has its own first index if the leader had restarted, or ran an earlier release.
+    // A repeat has its own first index if the leader had restarted.
     const isContinued = repeat && (repeat.index === firstIndex || repeat === this.#nextBulkWrite);
     const change = isContinued ? repeat : createSummary(event, isUnfinished);
     this.#changesByRun.set(run, change);

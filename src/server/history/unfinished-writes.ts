@@ -1,6 +1,6 @@
 // Records each prefix's unfinished bulk write in the store, which outlasts the recent history. The
 // repeat of that write then has its first index, so an undo does not mistake it for a whole change.
-// The records are internal config entries, which servers of earlier versions store like any other.
+// The records are internal config entries.
 import { ignoreOperationalError, isQuotaError } from "../../lib/util/errors.ts";
 import { getConfigEntryId, type MethodRequest, SAFE_TO_REPEAT } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";

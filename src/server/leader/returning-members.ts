@@ -3,8 +3,8 @@ import { findCheck } from "../state/index.ts";
 import { SERF_CHECK_ID } from "./unlisted-nodes.ts";
 
 /**
- * How long a member that returns stays critical if its agent reports no sync. Older agents do not
- * report one, nor do those whose token may not write the node.
+ * How long a member that returns stays critical if its agent reports no sync. An agent whose
+ * token may not write the node reports none.
  */
 const MAX_SYNC_WAIT_MS = 3_000;
 

@@ -3,7 +3,7 @@ import { type CommandBodies, INTERNAL_CONFIG_KIND, type StateStore } from "../st
 
 /**
  * The sizes that the leader replicates, so that an election or a restart does not grant more room.
- * They are internal config entries, which servers of earlier versions store like any other.
+ * They are internal config entries.
  *
  * - `quota-reserve`: where the reserve starts
  * - `quota-inherited`: the size of a store that was written before quotas existed

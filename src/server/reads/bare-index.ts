@@ -1,5 +1,5 @@
-// The adapter for callers that have an index without its epoch: Consul's blocking queries, and
-// agents before 0.6.0. A restore or recovery skips indexes, and records the range that it
+// The adapter for callers that have an index without its epoch: Consul's blocking queries.
+// A restore or recovery skips indexes, and records the range that it
 // discarded, so that an index alone usually tells which history it is from.
 import { KvorumError, UNKNOWN_INDEX_DETAIL } from "../../lib/util/errors.ts";
 import {

@@ -7,7 +7,7 @@ import {
 } from "../../model/index.ts";
 import { isUnknownIndexError } from "./bare-index.ts";
 
-/** The oldest state that may serve a read. It has no epoch if it came from a 0.5.0 server. */
+/** The oldest state that may serve a read. */
 type Floor = StreamPosition;
 
 /** An agent's floors by group of data. The keys for other datacenters start with their name. */

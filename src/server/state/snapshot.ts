@@ -47,7 +47,6 @@ interface Header {
   /** The offset that is added to Raft indexes to obtain state indexes. See `StateStore`. */
   readonly ahead: number;
   readonly epoch?: string | undefined;
-  /** Releases before 0.7.0 ignore this field. */
   readonly earlierEpochs?: readonly string[] | undefined;
   readonly logHash?: number | undefined;
   /** The Unix time of the last command, in milliseconds. */

@@ -10,11 +10,9 @@ import {
 
 /** How long a mark serves for new writes. It is renewed in the background after half of that. */
 const MARK_LIFETIME_MS = IDEMPOTENCY_WINDOW_MS / 2;
-/** How long an agent assumes that the servers are still too old for write IDs. */
-const UNSUPPORTED_LIFETIME_MS = 2_000;
 
 interface CachedMark {
-  readonly mark: IssuedMark | undefined;
+  readonly mark: IssuedMark;
   readonly expiresAt: number;
   renewsAt: number;
 }
@@ -30,27 +28,23 @@ export class MarkCache {
     this.#clock = clock;
   }
 
-  find(datacenter: string, now: number): Pick<CachedMark, "mark"> | undefined {
+  find(datacenter: string, now: number): IssuedMark | undefined {
     const cached = this.#marks.get(datacenter);
     if (cached === undefined || now >= cached.expiresAt) return undefined;
     if (now >= cached.renewsAt) {
       cached.renewsAt = cached.expiresAt;
       runInBackground(this.fetch(datacenter), crashOnBug);
     }
-    return cached;
+    return cached.mark;
   }
 
-  async fetch(
-    datacenter: string,
-    onCancel?: (cancel: () => void) => void,
-  ): Promise<IssuedMark | undefined> {
+  async fetch(datacenter: string, onCancel?: (cancel: () => void) => void): Promise<IssuedMark> {
     const mark = await fetchWriteMark(this.#backend, datacenter, onCancel);
     const now = this.#clock.now();
-    const lifetimeMs = mark === undefined ? UNSUPPORTED_LIFETIME_MS : MARK_LIFETIME_MS;
     this.#marks.set(datacenter, {
       mark,
-      expiresAt: now + lifetimeMs,
-      renewsAt: now + lifetimeMs / 2,
+      expiresAt: now + MARK_LIFETIME_MS,
+      renewsAt: now + MARK_LIFETIME_MS / 2,
     });
     return mark;
   }

@@ -41,7 +41,7 @@ interface WriteRequest {
 /** Returns a backend that gives each write an identity, and repeats it until its outcome is known. */
 export function repeatWrites(
   backend: RpcBackend,
-  platform: Pick<Platform, "clock" | "random" | "log">,
+  platform: Pick<Platform, "clock" | "random">,
 ): RpcBackend {
   const repeater = new WriteRepeater(backend, platform);
   return interceptCalls(backend, (method, request, onCancel) =>
@@ -53,13 +53,12 @@ export function repeatWrites(
 
 class WriteRepeater {
   readonly #backend: RpcBackend;
-  readonly #platform: Pick<Platform, "clock" | "random" | "log">;
+  readonly #platform: Pick<Platform, "clock" | "random">;
   readonly #marks: MarkCache;
   /** Bounded by the peak number of concurrent writes, which the listeners limit. */
   readonly #freeSlots: Slot[] = [];
-  #hasIgnoredKey = false;
 
-  constructor(backend: RpcBackend, platform: Pick<Platform, "clock" | "random" | "log">) {
+  constructor(backend: RpcBackend, platform: Pick<Platform, "clock" | "random">) {
     this.#backend = backend;
     this.#platform = platform;
     this.#marks = new MarkCache(backend, platform.clock);
@@ -76,24 +75,22 @@ class WriteRepeater {
     const startedAt = clock.now();
     const cancel = onCancel && new CallCancellation();
     if (cancel !== undefined) onCancel?.(cancel.fire);
-    const cached = callerKey?.mark ? callerKey : this.#marks.find(datacenter, startedAt);
-    let mark: IssuedMark | undefined = cached?.mark;
-    // A caller's key must not be ignored just because the servers were older a moment ago.
-    if (cached === undefined || (callerKey && !mark))
-      mark = await this.#marks.fetch(datacenter, cancel?.onCancel);
-    if (mark?.aclPrimary !== undefined && !isRedirected) {
+    let mark: WriteMark & Pick<IssuedMark, "aclPrimary"> =
+      callerKey?.mark ??
+      this.#marks.find(datacenter, startedAt) ??
+      (await this.#marks.fetch(datacenter, cancel?.onCancel));
+    if (mark.aclPrimary !== undefined && !isRedirected) {
       const primary = await findPrimaryFor(this.#backend, method, request as never);
       if (primary !== undefined) {
         const options = { ...request.options, datacenter: primary };
         return this.write(method, { ...request, options }, cancel?.onCancel, true);
       }
     }
-    if (callerKey && !mark) this.#reportIgnoredKey();
     const slot = this.#takeSlot();
     let isRepeat = false;
     try {
       for (let attempt = 1; ; attempt++) {
-        const id = mark && createWriteId(slot, callerKey, mark, isRepeat);
+        const id = createWriteId(slot, callerKey, mark, isRepeat);
         try {
           return await this.#backend.call(
             method,
@@ -112,7 +109,7 @@ class WriteRepeater {
             const fresh = await this.#marks
               .fetch(datacenter, cancel?.onCancel)
               .catch(ignoreOperationalError);
-            if (!wasReplacedBefore(mark, fresh, clock.now() - startedAt))
+            if (fresh === undefined || !wasReplacedBefore(mark, fresh, clock.now() - startedAt))
               throw reportUnknownOutcome(error);
             mark = fresh;
           }
@@ -140,15 +137,6 @@ class WriteRepeater {
   #createWriter(): string {
     return Buffer.from(this.#platform.random.bytes((WRITER_LENGTH * 3) / 4)).toString("base64url");
   }
-
-  #reportIgnoredKey(): void {
-    this.#platform.log.logger[this.#hasIgnoredKey ? "debug" : "warn"](
-      "Idempotency-Key has no effect until the upgrade from 0.5.0 is finalized",
-      undefined,
-      { isEvidence: true },
-    );
-    this.#hasIgnoredKey = true;
-  }
 }
 
 function createWriteId(
@@ -163,7 +151,7 @@ function createWriteId(
   return { kind, writer: key.writer, sequence: key.requestHash, epoch, index, isRepeat };
 }
 
-function withWriteId(request: WriteRequest, writeId: WriteId | undefined): WriteRequest {
+function withWriteId(request: WriteRequest, writeId: WriteId): WriteRequest {
   const { datacenter, token, acceptsPages } = request.options;
   // Avoid a spread, which is slow. Only the options of a paged call have further fields to copy.
   const options =
@@ -185,13 +173,8 @@ function chooseNextStep(error: unknown, id: WriteId | undefined): "repeat" | "re
  * Reports whether the epoch of a write's mark had ended before its first attempt. No attempt can then
  * have taken effect, so the write may use a new mark.
  */
-function wasReplacedBefore(
-  used: WriteMark | undefined,
-  fresh: IssuedMark | undefined,
-  writeAgeMs: number,
-): boolean {
-  const epochAgeMs = fresh?.minEpochAgeMs ?? 0;
-  return fresh?.epoch !== used?.epoch && epochAgeMs > CLOCK_RATE_MARGIN * writeAgeMs;
+function wasReplacedBefore(used: WriteMark, fresh: IssuedMark, writeAgeMs: number): boolean {
+  return fresh.epoch !== used.epoch && fresh.minEpochAgeMs > CLOCK_RATE_MARGIN * writeAgeMs;
 }
 
 function reportUnknownOutcome(error: unknown): unknown {

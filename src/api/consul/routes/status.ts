@@ -1,5 +1,10 @@
 import { quoteJson } from "../../../lib/util/json.ts";
-import { fetchWriteMark, IDEMPOTENCY_WINDOW_MS, writeStringList } from "../../../model/index.ts";
+import {
+  fetchWriteMark,
+  IDEMPOTENCY_WINDOW_MS,
+  type IssuedMark,
+  writeStringList,
+} from "../../../model/index.ts";
 import { formatMark } from "../idempotency.ts";
 import { parseReadOptions } from "../reads.ts";
 import { jsonResponse } from "../responses/route-response.ts";
@@ -41,7 +46,8 @@ export const statusRoutes: readonly Route[] = [
     parameters: [DC],
     responses: { 200: "WindowSeconds, which is 0 while keys are ignored, and the mark Since" },
     async handle(call, context) {
-      const mark = await fetchWriteMark(
+      // During a migration from Consul, which ignores the keys, the relay returns no mark.
+      const mark: IssuedMark | undefined = await fetchWriteMark(
         context.backend,
         parseReadOptions(call, context).datacenter,
       );

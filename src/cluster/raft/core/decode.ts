@@ -34,13 +34,13 @@ export function decodeRaftMessage(raw: unknown): WireMessage {
       expectUint(message, "commit");
       expectUint(message, "sent");
       expectUint(message, "read");
-      if (message["silentMs"] !== undefined) expectUint(message, "silentMs");
+      expectUint(message, "silentMs");
       if (message["lowDisks"] !== undefined) checkServerIds(message, "lowDisks");
       break;
     case "heartbeat-ok":
       expectUint(message, "sent");
       expectUint(message, "read");
-      if (message["leaseMs"] !== undefined) expectUint(message, "leaseMs");
+      expectUint(message, "leaseMs");
       if (message["lowDisk"] !== undefined) expectBoolean(message, "lowDisk");
       break;
     case "commit":

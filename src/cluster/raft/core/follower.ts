@@ -105,9 +105,6 @@ function commitMatched(state: RaftCoreState, index: number): void {
 export function handleHeartbeat(state: RaftCoreState, from: NodeId, message: Heartbeat): void {
   if (!acceptLeader(state, from, message.term)) return;
   if (message.sent > state.lastHeartbeatSent) state.lastHeartbeatSent = message.sent;
-  // A leader of 0.5.0 ignores the lease that this server grants, and derives the length from its
-  // own `raft_multiplier`.
-  if (message.silentMs === undefined) state.withholdForAnyLease();
   commitMatched(state, message.commit);
   state.out.send(from, {
     kind: "heartbeat-ok",

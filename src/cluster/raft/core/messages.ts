@@ -92,8 +92,8 @@ export interface Heartbeat {
   readonly sent: number;
   /** The latest read batch awaiting leadership confirmation, or 0 if none. */
   readonly read: number;
-  /** For how long the leader has not heard from the receiver. A leader of 0.5.0 omits it. */
-  readonly silentMs?: number;
+  /** For how long the leader has not heard from the receiver. */
+  readonly silentMs: number;
   /** Set by the driver to the servers whose disks lack room for a snapshot. The core ignores it. */
   readonly lowDisks?: readonly NodeId[];
 }
@@ -103,8 +103,8 @@ export interface HeartbeatResponse {
   readonly term: Term;
   readonly sent: number;
   readonly read: number;
-  /** The lease that the sender grants, counted from `sent`. A server of 0.5.0 omits it. */
-  readonly leaseMs?: number;
+  /** The lease that the sender grants, counted from `sent`. */
+  readonly leaseMs: number;
   /** Set by the driver while the sender's disk lacks room for a snapshot. The core ignores it. */
   readonly lowDisk?: boolean;
 }

@@ -35,9 +35,6 @@ export const DEFAULT_TIMING: RaftTiming = {
   leaseTicks: 20,
 };
 
-/** The lease that a server of any release and setting honors. */
-export const MIN_LEASE_MS: number = DEFAULT_TIMING.leaseTicks * DEFAULT_TIMING.tickMs;
-
 export interface RaftCoreOptions {
   readonly id: NodeId;
   readonly timing: RaftTiming;

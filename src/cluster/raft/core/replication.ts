@@ -8,7 +8,6 @@ import type {
   AppendEntriesRequest,
   HeartbeatResponse,
 } from "./messages.ts";
-import { MIN_LEASE_MS } from "./options.ts";
 import type { Progress } from "./progress.ts";
 import { retryStalledSnapshot, startSnapshotTransfer } from "./snapshot-sender.ts";
 import type { RaftCoreState } from "./state.ts";
@@ -207,7 +206,7 @@ export function handleHeartbeatResponse(
   peer.roundTripTicks = state.time - message.sent;
   peer.ackedSent = Math.max(peer.ackedSent, message.sent);
   const { leaseTicks, tickMs } = state.timing;
-  const grantedTicks = Math.floor((message.leaseMs ?? MIN_LEASE_MS) / tickMs);
+  const grantedTicks = Math.floor(message.leaseMs / tickMs);
   peer.leaseUntil = Math.max(peer.leaseUntil, message.sent + Math.min(leaseTicks, grantedTicks));
   peer.readAck = Math.max(peer.readAck, message.read);
   if (peer.state === "snapshot") {

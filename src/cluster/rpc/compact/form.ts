@@ -4,6 +4,9 @@
  */
 export const COMPACT_FORMS_VERSION = 3;
 
+/** The number that the previous release announces. An agent with a lower one is older. */
+export const PREVIOUS_FORMS_VERSION = 3;
+
 /** The fields of a value by position. */
 export type Packed = readonly unknown[];
 

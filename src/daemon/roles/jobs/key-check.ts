@@ -9,7 +9,7 @@ import type { RuntimeConfig } from "../../config/index.ts";
 
 const KEY_CHECK_INTERVAL_MS = 10_000;
 
-export const KEY_CHECK_JOB = { name: "data key check", problem: "encryption-failing" } as const;
+const KEY_CHECK_JOB = { name: "data key check", problem: "encryption-failing" } as const;
 
 /** Starts a job that fails after a failed key rotation, or while the key file is unusable. */
 export function startKeyCheck(

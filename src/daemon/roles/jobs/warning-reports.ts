@@ -26,7 +26,7 @@ export function reportRepeatedWarnings(
     });
   };
   const pauseMs = (): number => getDelayUntilNextPeriodMs(clock.now(), WARNING_REPORT_INTERVAL_MS);
-  // Older servers lack the method. Failing calls and tokens have reports of their own.
+  // Failing calls and tokens have reports of their own.
   const failed = (error: unknown): void => log.logger.debug("Failed to report warnings", { error });
   const task = new RecurringTask({ clock, run: report, pauseMs, failed });
   task.next(pauseMs());

@@ -18,7 +18,6 @@ import {
   EXTERNAL_CHECKER_TAG,
   type JobReport,
   type JournalPayload,
-  KEY_FAILURE_TAG,
   OVERDUE_JOBS_TAG,
   parseServingFault,
   RELOAD_FAILURE_TAG,
@@ -26,7 +25,6 @@ import {
 } from "../../../model/index.ts";
 import type { LanPoolMember, MemberSource, SuspectedMember } from "../../../server/index.ts";
 import { broadcastSyncRequest } from "../announcements.ts";
-import { KEY_CHECK_JOB } from "../jobs/key-check.ts";
 import type { GossipPools } from "../options.ts";
 
 /**
@@ -217,10 +215,7 @@ export function toLanPoolMember(
 
 function readJobReport(tags: PoolMember["tags"]): JobReport | undefined {
   const tag = tags.get(OVERDUE_JOBS_TAG);
-  if (tag !== undefined) return decodeJobsTag(tag);
-  const error = tags.get(KEY_FAILURE_TAG);
-  if (error === undefined) return undefined;
-  return { jobs: [{ ...KEY_CHECK_JOB, fault: { kind: "failing", error } }] };
+  return tag === undefined ? undefined : decodeJobsTag(tag);
 }
 
 /**

@@ -69,12 +69,12 @@ export async function findPrimaryFor<M extends MethodName>(
     if (found === undefined || found.value.rows.aclTokens?.[0]?.local === true) return undefined;
   }
   // A cached mark can be older than a change of the servers' configuration.
-  return (await fetchWriteMark(backend, datacenter))?.aclPrimary;
+  return (await fetchWriteMark(backend, datacenter)).aclPrimary;
 }
 
 /**
- * Returns an older agent's request for the primary datacenter, which gives it a new ID. Throws an
- * error with code `timeout` for a retry, because the primary could not deduplicate it.
+ * Returns a request for the primary datacenter, if its agent could not tell that it belongs there.
+ * Throws an error with code `timeout` for a retry, because the primary could not deduplicate it.
  */
 export function addressToPrimary<R extends { readonly options: WriteOptions }>(request: R): R {
   if (request.options.writeId?.isRepeat === true)

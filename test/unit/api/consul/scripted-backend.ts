@@ -113,7 +113,7 @@ const DEFAULTS: Required<Script> = {
     value: [],
     meta: { index: 1, lastContactMs: 0, knownLeader: true },
   }),
-  "Status.WriteMark": () => ({ epoch: "0123456789ab", index: 7 }),
+  "Status.WriteMark": () => ({ epoch: "0123456789ab", index: 7, minEpochAgeMs: 0 }),
   "Status.LogVersion": () => 7,
   "KV.Get": ({ key }) => ({ value: { ...ENTRY, key }, meta: META }),
   "KV.List": ({ prefix }) => ({ value: [{ ...ENTRY, key: prefix }], meta: META }),

@@ -49,16 +49,6 @@ describe("the lease of servers with different timing", () => {
       assert.equal(world.node("a").holdsLease(), false);
     });
 
-  it("is honored for its longest length if the leader ignores the grant", async () => {
-    const world = await startWithMultipliers(1, 1);
-    cutAllLinks(world);
-    const { term } = world.node("a").status();
-    world.inject("b", "a", { kind: "heartbeat", epoch: "", term, commit: 0, sent: 1, read: 0 });
-    await world.clock.run(2_400);
-    assert.deepEqual([grantsVote(world, "b"), world.node("b").status().role], [false, "follower"]);
-    await world.until(() => grantsVote(world, "b"), 200);
-  });
-
   it("is honored by a follower that reads a heartbeat before its overdue timer", async () => {
     for (let phaseMs = 0; phaseMs < 250; phaseMs += 50) {
       const world = await startWithMultipliers(1, 1);
@@ -66,8 +56,16 @@ describe("the lease of servers with different timing", () => {
       await world.clock.run(phaseMs);
       const { term } = world.node("a").status();
       world.clock.freeze(300);
-      const heartbeat = { kind: "heartbeat", epoch: "", term, commit: 0, sent: 1, read: 0 };
-      world.inject("b", "a", { ...heartbeat, silentMs: 0 });
+      const heartbeat = {
+        kind: "heartbeat",
+        epoch: "",
+        term,
+        commit: 0,
+        sent: 1,
+        read: 0,
+        silentMs: 0,
+      };
+      world.inject("b", "a", heartbeat);
       await world.clock.run(200);
       assert.equal(grantsVote(world, "b"), false, `phase ${phaseMs}`);
     }

@@ -227,7 +227,7 @@ describe("Raft's admission", () => {
       const world = await form();
       const { term, lastLogIndex, configuration } = world.node("b").status();
       const faults = [lastLogIndex, lastLogIndex + 1].map((commit) => {
-        const fields = kind === "heartbeat" ? { sent: 0, read: 0 } : {};
+        const fields = kind === "heartbeat" ? { sent: 0, read: 0, silentMs: 0 } : {};
         world.inject("b", "a", { kind, term, commit, epoch: configuration.epoch ?? "", ...fields });
         return world.node("b").fault?.kind;
       });

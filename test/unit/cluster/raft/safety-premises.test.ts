@@ -50,7 +50,7 @@ describe("the lease that a follower grants", () => {
     follower.tick(timing.maxWithholdTicks);
     follower.receive("b", "heartbeat", HEARTBEAT);
     const response = follower.effects.find((effect) => effect.kind === "send")?.message;
-    assert.ok(response?.kind === "heartbeat-ok" && response.leaseMs !== undefined);
+    assert.ok(response?.kind === "heartbeat-ok");
     follower.tick(Math.ceil((response.leaseMs * 11) / 10 / timing.tickMs) + 2);
     assert.match(follower.receive("c", "vote-request", PRE_VOTE), /denial/);
   });

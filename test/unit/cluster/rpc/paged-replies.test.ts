@@ -47,7 +47,7 @@ it("sends a large first page before the rest of its list on a congested connecti
   });
   outbox.bulk(FRAME_KIND.pong, Buffer.of());
   outbox.flush();
-  calls.call(1, "KV.Keys", { prefix: "", separator: "", options: READ }, "packed");
+  calls.call(1, "KV.Keys", { prefix: "", separator: "", options: READ });
   await until("the list has ended", async () => {
     await setImmediate();
     outbox.drained();

@@ -18,7 +18,7 @@ const PEER: HelloMessage = {
   datacenter: "dc1",
   address: "s1:8300",
 };
-const OUTDATED_VERSION = PREVIOUS_RELEASE.logVersion - 1;
+const OUTDATED = { logVersion: PREVIOUS_RELEASE.logVersion - 1, isOutdated: true };
 const ADVICE = /"s1" is older than .* Upgrade every server to \S+ first, or stop all servers/;
 
 describe("a peer's log version", () => {
@@ -28,6 +28,16 @@ describe("a peer's log version", () => {
     assert.deepEqual(
       [current, older].map((hello) => decodeHello(encodeMsgpack(hello)).logVersion),
       [LOG_VERSION, 0],
+    );
+  });
+
+  it("shows, with the number of its forms, whether it is older than the previous release", () => {
+    const current = decodeMsgpack(encodeHello(PEER)) as object;
+    const { logVersion } = PREVIOUS_RELEASE;
+    const changes = [{}, { logVersion }, { logVersion, forms: 2 }, { logVersion: logVersion - 1 }];
+    assert.deepEqual(
+      changes.map((change) => decodeHello(encodeMsgpack({ ...current, ...change })).isOutdated),
+      [false, false, true, true],
     );
   });
 
@@ -48,13 +58,13 @@ describe("a server with an older log version than the previous release", () => {
     const logger = { error, debug: () => undefined } as unknown as Logger;
     const clock = { now: () => time.nowMs } as Clock;
     const servers = new OutdatedServers(clock, new DeadlineScheduler(clock), logger);
-    assert.match(servers.check(PEER, OUTDATED_VERSION) ?? "", ADVICE);
+    assert.match(servers.check(PEER, OUTDATED) ?? "", ADVICE);
     return { servers, time, errors };
   }
 
   it("is refused each time, and logged once", () => {
     const { servers, errors } = meetOutdatedServer();
-    const reason = servers.check(PEER, OUTDATED_VERSION);
+    const reason = servers.check(PEER, OUTDATED);
     assert.deepEqual(errors, [reason]);
   });
 
@@ -67,7 +77,7 @@ describe("a server with an older log version than the previous release", () => {
 
   it("is accepted and forgotten once it runs this release", () => {
     const { servers } = meetOutdatedServer();
-    assert.equal(servers.check(PEER, LOG_VERSION), undefined);
+    assert.equal(servers.check(PEER, { logVersion: LOG_VERSION, isOutdated: false }), undefined);
     assert.equal(servers.findAdvice([PEER]), undefined);
   });
 
@@ -76,7 +86,7 @@ describe("a server with an older log version than the previous release", () => {
     for (let dial = 0; dial < 10; dial++) {
       time.nowMs += 2 * MAX_DIAL_BACKOFF_MS;
       assert.match(servers.findAdvice([PEER]) ?? "", ADVICE);
-      servers.check(PEER, OUTDATED_VERSION);
+      servers.check(PEER, OUTDATED);
     }
     time.nowMs += 10 * MAX_DIAL_BACKOFF_MS;
     assert.equal(servers.findAdvice([PEER]), undefined);
@@ -124,7 +134,7 @@ describe("a server with the log version of the previous release", () => {
 
   it("stays connected if it reports that release", async () => {
     const { servers, connect } = createServers();
-    assert.equal(servers.check(PEER, VERSION), undefined);
+    assert.equal(servers.check(PEER, { logVersion: VERSION, isOutdated: false }), undefined);
     const { closed, queries } = await connect([{ release: PREVIOUS }]);
     assert.deepEqual([closed, queries, servers.findAdvice([PEER])], [false, 1, undefined]);
   });
@@ -134,13 +144,14 @@ describe("a server with the log version of the previous release", () => {
       const { servers, connect } = createServers();
       assert.match((await connect([{ release }])).failure, ADVICE);
       assert.match(servers.findAdvice([PEER]) ?? "", ADVICE);
-      assert.match(servers.check(PEER, VERSION) ?? "", ADVICE);
+      assert.match(servers.check(PEER, { logVersion: VERSION, isOutdated: false }) ?? "", ADVICE);
     });
 
   it("is asked again before its refusal is forgotten, and accepted once upgraded", async () => {
     const { servers, time, connect } = createServers();
     await connect([{ release: "0.7.0" }]);
-    while (servers.check(PEER, VERSION) !== undefined) time.nowMs += MAX_DIAL_BACKOFF_MS;
+    while (servers.check(PEER, { logVersion: VERSION, isOutdated: false }) !== undefined)
+      time.nowMs += MAX_DIAL_BACKOFF_MS;
     assert.match(servers.findAdvice([PEER]) ?? "", ADVICE);
     assert.equal((await connect([{ release: PREVIOUS }])).closed, false);
     assert.equal(servers.findAdvice([PEER]), undefined);

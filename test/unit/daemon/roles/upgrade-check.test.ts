@@ -40,7 +40,8 @@ async function check(ownLogVersion: number, peers: readonly (Peer | undefined)[]
     async greet(address: string): Promise<void> {
       const { logVersion, release } = peers[Number(address) - 1] ?? assert.fail(unreachable);
       const hello = { ...identify(Number(address)), purpose: "cluster", datacenter: "" } as const;
-      if (outdatedServers.check(hello, logVersion) !== undefined) throw unreachable;
+      const link = { logVersion, isOutdated: logVersion < PREVIOUS };
+      if (outdatedServers.check(hello, link) !== undefined) throw unreachable;
       // The answer arrives after the handshake has ended.
       const call = () => new Promise((resolve) => setImmediate(resolve, { release }));
       outdatedServers.verifyRelease({ logVersion, closed: false, call, fail: () => {} }, hello);

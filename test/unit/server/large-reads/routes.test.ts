@@ -4,7 +4,6 @@ import { connect } from "node:net";
 import { after, before, describe, it, mock } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
-import { OutgoingCalls } from "../../../../src/cluster/rpc/outgoing-calls.ts";
 import type { LogLine } from "../../../../src/lib/platform/index.ts";
 import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { indentJson } from "../../../../src/lib/util/json.ts";
@@ -223,36 +222,6 @@ describe("a large read [slow]", () => {
       lines.find(({ message }) => message === "Request error"),
     );
     assert.equal(level, "debug");
-  });
-
-  it("reaches a peer of an earlier version in one reply", async (t) => {
-    // An earlier version sends calls like those of a method that is not paged.
-    const call = OutgoingCalls.prototype.call;
-    t.mock.method(
-      OutgoingCalls.prototype,
-      "call",
-      function (this: OutgoingCalls, ...args: Parameters<typeof call>) {
-        const method = RPC_METHODS[args[0] as MethodName];
-        const { pages } = method;
-        Object.assign(method, { pages: undefined });
-        const reply = call.apply(this, args);
-        Object.assign(method, { pages });
-        return reply;
-      },
-    );
-    const { backend } = cluster.follower;
-    const sessions = await backend.call("Session.List", { options: PAGES });
-    const { state } = cluster.servers.leader;
-    assert.equal(sessions.more, undefined);
-    assert.ok(stringify(sessions.value) === stringify(state.sessions.list().value));
-    const roles = await backend.call("Acl.Read", {
-      table: "aclRoles",
-      by: "all",
-      of: "",
-      options: PAGES,
-    });
-    assert.equal(roles.more, undefined);
-    assert.equal(roles.value.rows.aclRoles?.length, state.acl.list("aclRoles").value.length);
   });
 
   describe("with a large node", () => {

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { IncomingCalls } from "../../../../src/cluster/rpc/incoming-calls.ts";
 import { KeptPages } from "../../../../src/cluster/rpc/kept-pages.ts";
 import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { collectPages } from "../../../../src/lib/util/page-stream.ts";
@@ -91,19 +90,5 @@ describe("readers of one large list [slow]", () => {
     const reads = t.mock.method(HealthReader.prototype, "serviceNodes");
     assert.equal((await collectPages(second)).flat().length, oldCount);
     assert.equal(reads.mock.callCount(), 0);
-  });
-
-  it("get the same bytes from a server that does not pack pages", async (t) => {
-    const read = async () => (await cluster.fetch("health/service/web")).text();
-    const packed = await read();
-    const { call } = IncomingCalls.prototype;
-    t.mock.method(
-      IncomingCalls.prototype,
-      "call",
-      function (this: IncomingCalls, id: number, name: unknown, fields: unknown) {
-        call.call(this, id, name, fields, "plain");
-      },
-    );
-    assert.ok((await read()) === packed);
   });
 });

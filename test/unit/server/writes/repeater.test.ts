@@ -20,9 +20,7 @@ const KEY = { writer: "caller", requestHash: 7, mark: undefined };
 /** An agent whose servers fail with the given errors, and then succeed. Marks count from 1. */
 class Agent {
   readonly attempts: (WriteId | undefined)[] = [];
-  readonly warnings: string[] = [];
   nowMs = 1_000_000;
-  hasOldServers = false;
   epoch = { epoch: "e", minEpochAgeMs: 3_600_000 };
   method: MethodName = "KV.Apply";
   onAttempt = (): unknown => undefined;
@@ -31,8 +29,7 @@ class Agent {
   constructor(...errors: ErrorCode[]) {
     let markIndex = 0;
     const call = async (method: string, request: object) => {
-      if (method === "Status.WriteMark")
-        return this.hasOldServers ? undefined : { ...this.epoch, index: ++markIndex };
+      if (method === "Status.WriteMark") return { ...this.epoch, index: ++markIndex };
       this.attempts.push(getWriteId(request));
       this.onAttempt();
       const code = errors.shift();
@@ -43,8 +40,7 @@ class Agent {
       now: () => this.nowMs,
       after: (_ms: number, run: () => void) => setImmediate(run),
     };
-    const log = { logger: { warn: (text: string) => this.warnings.push(text), debug: () => {} } };
-    const platform = { clock, log, random: { bytes: randomBytes } } as unknown as Platform;
+    const platform = { clock, random: { bytes: randomBytes } } as unknown as Platform;
     this.#backend = repeatWrites({ call } as RpcBackend, platform);
   }
 
@@ -59,15 +55,6 @@ class Agent {
 }
 
 describe("the ID of a write", () => {
-  it("causes one warning if the servers ignore a caller's key", async () => {
-    const agent = new Agent();
-    agent.hasOldServers = true;
-    await agent.write();
-    assert.equal(agent.warnings.length, 0);
-    for (const _ of [1, 2]) await agent.write({ callerKey: KEY });
-    assert.equal(agent.warnings.length, 1);
-  });
-
   it("has a separate slot for each concurrent write, and counts the writes of a slot", async () => {
     const agent = new Agent();
     await Promise.all([agent.write(), agent.write()]);
@@ -87,18 +74,6 @@ describe("the ID of a write", () => {
     const writeId = origin.attempts[0] ?? assert.fail();
     await assert.rejects(server.write({ writeId }), { code: "leadership-lost" });
     assert.deepEqual(server.attempts, [writeId]);
-  });
-
-  it("uses a caller's key as soon as the servers are upgraded", async () => {
-    const agent = new Agent();
-    agent.hasOldServers = true;
-    await agent.write();
-    agent.hasOldServers = false;
-    await agent.write({ callerKey: KEY });
-    assert.deepEqual(
-      agent.attempts.map((id) => id?.kind),
-      [undefined, "key"],
-    );
   });
 
   it("has a cached mark, which is renewed in the background and expires when unused", async () => {
@@ -150,12 +125,6 @@ describe("the retry of a write", () => {
   it("is not sent for a method without a receipt", async () => {
     const agent = new Agent("leadership-lost");
     agent.method = "Status.ReplicaVerdict";
-    await assert.rejects(agent.write(), { code: "leadership-lost" });
-  });
-
-  it("is not sent to servers that ignore write IDs", async () => {
-    const agent = new Agent("leadership-lost");
-    agent.hasOldServers = true;
     await assert.rejects(agent.write(), { code: "leadership-lost" });
   });
 

@@ -31,8 +31,8 @@ const GOOD: readonly Readonly<Record<string, unknown>>[] = [
   append,
   { kind: "append-ok", term: 1, match: 4 },
   { kind: "append-reject", term: 1, prevIndex: 4, conflictIndex: 3, conflictTerm: 1 },
-  { kind: "heartbeat", term: 1, commit: 0, sent: 7, read: 0 },
-  { kind: "heartbeat-ok", term: 1, sent: 7, read: 0 },
+  { kind: "heartbeat", term: 1, commit: 0, sent: 7, read: 0, silentMs: 0 },
+  { kind: "heartbeat-ok", term: 1, sent: 7, read: 0, leaseMs: 200 },
   { kind: "commit", term: 1, commit: 3 },
   { kind: "vote-request", term: 1, pre: true, force: false, lastIndex: 3, lastTerm: 1 },
   { kind: "vote-response", term: 1, pre: true, granted: false },
@@ -118,14 +118,14 @@ describe("decodeRaftMessage's nested and optional fields", () => {
     offset: 0,
     data: Buffer.alloc(0),
   };
-  const heartbeat = { kind: "heartbeat", term: 1, commit: 0, sent: 7, read: 0 };
+  const heartbeat = { kind: "heartbeat", term: 1, commit: 0, sent: 7, read: 0, silentMs: 0 };
   const servers = Array.from({ length: MAX_SERVERS }, (_, at) => server(`n${at}`, "learner"));
   const ids = servers.map(({ id }) => id);
 
   it("accepts values at their limits", () => {
     for (const message of [
       { ...heartbeat, lowDisks: ids },
-      { ...heartbeat, kind: "heartbeat-ok", lowDisk: true },
+      { ...heartbeat, kind: "heartbeat-ok", leaseMs: 200, lowDisk: true },
       { ...chunk, data: Buffer.alloc(4 * 1024 * 1024) },
       { ...chunk, meta: { ...meta, configuration: { servers } } },
       {
@@ -143,7 +143,7 @@ describe("decodeRaftMessage's nested and optional fields", () => {
       });
     for (const lowDisks of ["a", ["a", 1], [...ids, "a"]])
       assertInvalid("lowDisks", { ...heartbeat, lowDisks });
-    assertInvalid("lowDisk", { ...heartbeat, kind: "heartbeat-ok", lowDisk: 1 });
+    assertInvalid("lowDisk", { ...heartbeat, kind: "heartbeat-ok", leaseMs: 200, lowDisk: 1 });
     for (const field of Object.keys(meta))
       assertInvalid(field, { ...chunk, meta: { ...meta, [field]: "1" } });
     for (const field of ["id", "address", "name"])

@@ -36,6 +36,7 @@ describe("RaftCore, terms (Raft paper §5.1)", () => {
         commit: asLogIndex(0),
         sent: 1,
         read: 0,
+        silentMs: 0,
       });
 
       assert.deepEqual([a.core.role, a.core.term, a.core.leader], ["follower", 9, "c"]);
@@ -47,7 +48,14 @@ describe("RaftCore, terms (Raft paper §5.1)", () => {
     const a = new Server("a", buildDisk([1, 5], ["a", "b", "c"]), {});
     for (const stale of [
       append(4, [2, 5], [4]),
-      { kind: "heartbeat", term: asTerm(4), commit: asLogIndex(2), sent: 1, read: 0 } as const,
+      {
+        kind: "heartbeat",
+        term: asTerm(4),
+        commit: asLogIndex(2),
+        sent: 1,
+        read: 0,
+        silentMs: 0,
+      } as const,
     ]) {
       const [response, ...more] = receive(a, "b", stale);
       assert.equal(more.length, 0);
@@ -157,7 +165,14 @@ describe("RaftCore, leader election (Raft paper §5.2)", () => {
     for (const isSynced of [true, false]) {
       const a = new Server("a", buildDisk([1], ["a", "b", "c"], 2), {});
       const term = asTerm(2);
-      receive(a, "b", { kind: "heartbeat", term, commit: asLogIndex(0), sent: 1, read: 0 });
+      receive(a, "b", {
+        kind: "heartbeat",
+        term,
+        commit: asLogIndex(0),
+        sent: 1,
+        read: 0,
+        silentMs: 0,
+      });
       a.step({ kind: "receive", from: id("b"), message: append(2, [1, 1], [2]) });
       if (isSynced) a.sync();
 
@@ -216,6 +231,7 @@ describe("RaftCore, a server without a vote", () => {
       commit: asLogIndex(0),
       sent: 1,
       read: 0,
+      silentMs: 0,
     });
     wait(electionTicks - 1);
     assert.equal(d.core.leader, "a");

@@ -32,20 +32,15 @@ function assertCampaignsAfter(follower: ScriptedCore, ticks: number): void {
 }
 
 describe("a follower that has renewed a lease", () => {
-  for (const [leader, fields, ticks] of [
-    ["accepts the granted duration", { silentMs: 0 }, LONG_LEASE_TIMING.withholdTicks],
-    ["is too old to read the granted duration", {}, LONG_LEASE_TIMING.maxWithholdTicks],
-  ] as const) {
-    it(`withholds its vote for the lease of a leader that ${leader}`, () => {
-      const follower = ScriptedCore.follower({ timing: LONG_LEASE_TIMING });
-      follower.tick(LONG_LEASE_TIMING.maxWithholdTicks);
-      follower.receive("b", "heartbeat", { commit: 0, sent: 1, read: 0, ...fields });
-      follower.tick(ticks - 1);
-      assert.match(requestVote(follower, "c", { term: 2, pre: true }), /denial/);
-      follower.tick(1);
-      assert.match(requestVote(follower, "c", { term: 2, pre: true }), /grant/);
-    });
-  }
+  it("withholds its vote for that lease", () => {
+    const follower = ScriptedCore.follower({ timing: LONG_LEASE_TIMING });
+    follower.tick(LONG_LEASE_TIMING.maxWithholdTicks);
+    follower.receive("b", "heartbeat", { commit: 0, sent: 1, read: 0, silentMs: 0 });
+    follower.tick(LONG_LEASE_TIMING.withholdTicks - 1);
+    assert.match(requestVote(follower, "c", { term: 2, pre: true }), /denial/);
+    follower.tick(1);
+    assert.match(requestVote(follower, "c", { term: 2, pre: true }), /grant/);
+  });
 });
 
 describe("a Raft election timer", () => {

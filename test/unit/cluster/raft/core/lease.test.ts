@@ -206,7 +206,6 @@ describe("RaftCore, lease (thesis §6.4.1)", () => {
   for (const [limit, grant, ticks] of [
     ["a follower's shorter grant", { leaseMs: 100 }, 10],
     ["the leader's own setting", { leaseMs: 1_000 }, 22],
-    ["the minimum if the follower states no grant", {}, 20],
   ] as const)
     it(`is limited to ${limit}`, () => {
       const leader = ScriptedCore.leader("bc", { timing: { ...DEFAULT_TIMING, leaseTicks: 22 } });

@@ -17,6 +17,11 @@ export interface ScriptOptions extends Partial<RaftCoreOptions> {
   readonly log?: readonly number[];
 }
 
+const DEFAULT_FIELDS: Partial<Record<RaftMessage["kind"], object>> = {
+  heartbeat: { silentMs: 0 },
+  "heartbeat-ok": { leaseMs: 200 },
+};
+
 /**
  * The core of server `a`, whose peers the test plays. Steps return their effects as text. Timers
  * have no jitter: a heartbeat takes 5 ticks, the lease 20, vote withholding 25, an election 50.
@@ -88,7 +93,8 @@ export class ScriptedCore {
 
   /** Delivers a message, by default of the current term. */
   receive(from: string, kind: RaftMessage["kind"], fields: object): string {
-    const message = decodeRaftMessage({ kind, term: this.core.term, ...fields }) as RaftMessage;
+    const defaults = { term: this.core.term, ...DEFAULT_FIELDS[kind] };
+    const message = decodeRaftMessage({ kind, ...defaults, ...fields }) as RaftMessage;
     return this.step({ kind: "receive", from: id(from), message });
   }
 

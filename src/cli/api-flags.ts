@@ -9,7 +9,7 @@ import {
   type TlsClientOptions,
   type TlsFiles,
 } from "../api/client/index.ts";
-import { decodeAsciiText } from "../lib/util/encoding/text-file.ts";
+import { decodeText } from "../lib/util/encoding/text-file.ts";
 import { getErrorMessage, KvorumError, wrapError } from "../lib/util/errors.ts";
 import { toFileError } from "../lib/util/file-error.ts";
 import { AdvisingClient } from "./advising-client.ts";
@@ -188,7 +188,7 @@ async function listCaFiles(directory: string): Promise<readonly string[]> {
 
 async function readPemFile(description: string, path: string): Promise<Uint8Array> {
   try {
-    return Buffer.from(decodeAsciiText(await readFileBytes(path), path));
+    return Buffer.from(decodeText(await readFileBytes(path), path, { lossy: true }));
   } catch (error) {
     throw wrapError("config", `Error loading ${description}`, error);
   }

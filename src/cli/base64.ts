@@ -1,3 +1,4 @@
+import { findInvalidBase64Offset } from "../lib/util/encoding/base64.ts";
 import { BadRequestError } from "../lib/util/errors.ts";
 
 /**
@@ -5,13 +6,8 @@ import { BadRequestError } from "../lib/util/errors.ts";
  * first invalid byte, as Go does.
  */
 export function decodeBase64(text: string): Buffer {
-  const clean = text.replace(/[\r\n]/g, "");
-  const invalid = /[^A-Za-z0-9+/]/.exec(clean.replace(/={0,2}$/, ""));
-  if (invalid !== null)
-    throw new BadRequestError(`illegal base64 data at input byte ${invalid.index}`);
-  if (clean.length % 4 !== 0)
-    throw new BadRequestError(
-      `illegal base64 data at input byte ${clean.length - (clean.length % 4)}`,
-    );
-  return Buffer.from(clean, "base64");
+  const offset = findInvalidBase64Offset(text);
+  if (offset !== undefined)
+    throw new BadRequestError(`illegal base64 data at input byte ${offset}`);
+  return Buffer.from(text, "base64");
 }

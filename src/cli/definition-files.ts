@@ -40,23 +40,8 @@ function withStandardInput(terminal: Terminal): ConfigFileSystem {
   return {
     ...localConfigFileSystem,
     kind: async (path) => (path === "-" ? "file" : localConfigFileSystem.kind(path)),
-    async read(path) {
-      const bytes = await (path === "-" ? terminal.input() : localConfigFileSystem.read(path));
-      if (hasTextHiddenByComment(Buffer.from(bytes).toString()))
-        throw new ConfigError(
-          `${path}: a comment hides the lines after it, because they end with CR. Use LF or CRLF`,
-        );
-      return bytes;
-    },
+    read: (path) => (path === "-" ? terminal.input() : localConfigFileSystem.read(path)),
   };
-}
-
-/** Reports whether text follows a comment after only a CR, which does not end a comment in HCL. */
-function hasTextHiddenByComment(text: string): boolean {
-  const stringOrComment = /"(?:\\.|[^"\\\r\n])*"|\/\*[\s\S]*?\*\/|((?:#|\/\/)[^\n]*)/g;
-  return [...text.matchAll(stringOrComment)].some(([, comment = ""]) =>
-    /\r[ \t]*[^\s#/]/.test(comment),
-  );
 }
 
 /** Returns a string field by case-insensitive name, or an empty string if it is missing. */

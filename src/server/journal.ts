@@ -214,7 +214,7 @@ export class RoutineEventFilter {
       event.name === TASK_CHECK_NAME
         ? this.#isStartingOrStopping(event)
         : event.service === "" && this.#isRestarting(event.node);
-    if (isRoutine) this.#omitted.set(key, true, 1);
+    if (isRoutine) this.#omitted.set(key, true);
     return isRoutine;
   }
 

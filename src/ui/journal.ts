@@ -1,3 +1,4 @@
+import { createParser } from "eventsource-parser";
 import { useEffect, useState } from "preact/hooks";
 import type { JournalEventJson } from "../model/index.ts";
 import { ResponseError, sendRequest, useFetchedList } from "./api.ts";
@@ -99,7 +100,13 @@ async function* read(
     signal: AbortSignal.any([signal, silence.signal]),
   });
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-  let rest = "";
+  const events: JournalEventJson[] = [];
+  const parser = createParser({
+    onEvent({ id, data }) {
+      // A message without an ID only controls the stream.
+      if (id !== undefined) events.push(JSON.parse(data) as JournalEventJson);
+    },
+  });
   try {
     for (
       let chunk = await reader?.read();
@@ -108,19 +115,10 @@ async function* read(
     ) {
       clearTimeout(timer);
       timer = setTimeout(() => silence.abort(), IDLE_TIMEOUT_MS);
-      const blocks = `${rest}${chunk.value}`.split("\n\n");
-      rest = blocks.pop() ?? "";
-      yield blocks.flatMap(parseEventBlock);
+      parser.feed(chunk.value);
+      yield events.splice(0);
     }
   } finally {
     clearTimeout(timer);
   }
-}
-
-/** Parses an SSE block. Blocks without an ID are stream control messages and are skipped. */
-function parseEventBlock(block: string): readonly JournalEventJson[] {
-  const data = block.split("\n").find((line) => line.startsWith("data: "));
-  return data === undefined || !block.startsWith("id: ")
-    ? []
-    : [JSON.parse(data.slice("data: ".length)) as JournalEventJson];
 }

@@ -6,6 +6,7 @@ import { pipeline } from "node:stream/promises";
 import { type Platform, requireInPath, signalGroup, TailBuffer } from "../../lib/platform/index.ts";
 import { BugError } from "../../lib/util/assert.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { ExplainedError, explain } from "../../model/index.ts";
 
@@ -149,10 +150,11 @@ export class ResticClient {
   /** Reads the environment file for every command, so that credentials can be rotated. */
   async #buildEnvironment(): Promise<ResticOptions["env"]> {
     const { platform, env, repository, passwordFile, environmentFile } = this.#options;
-    const content = environmentFile === "" ? "" : await platform.files.read(environmentFile);
+    const content =
+      environmentFile === "" ? Buffer.alloc(0) : await platform.files.read(environmentFile);
     if (content === undefined)
       throw new KvorumError("config", `backup.environment_file ${environmentFile} does not exist`);
-    const lines = content.toString().split("\n");
+    const lines = decodeText(content, environmentFile).split("\n");
     const variables = lines.flatMap((line, at) => {
       if (/^\s*(#|$)/.test(line)) return [];
       const [, name, , value] = /^(?:export )?(\w+)=(["']?)(.*)\2$/.exec(line.trim()) ?? [];

@@ -198,8 +198,8 @@ export class ChangeFeed {
     let reset: JsonEvent | undefined;
     for await (const fields of connection.read(signal)) {
       // A proxy's page can contain a line that looks like data.
-      if (!fields.has("event")) continue;
-      const data = asJsonObject(parseSingleJsonValue(fields.get("data") ?? ""));
+      if (fields.event === undefined) continue;
+      const data = asJsonObject(parseSingleJsonValue(fields.data));
       const event = decodeEvent(fields, data);
       if (event === undefined) continue;
       this.#hasEvents = true;
@@ -358,8 +358,8 @@ function mayAffectOnlyStreams(error: unknown): boolean {
 
 /** Returns `undefined` for an unknown event. Throws `StatusError` for the last one of a stream. */
 function decodeEvent(fields: ServerEvent, data: JsonObject): JsonEvent | undefined {
-  const type = fields.get("event");
-  const [index = "", epoch] = (fields.get("id") ?? "").split("-");
+  const type = fields.event;
+  const [index = "", epoch] = (fields.id ?? "").split("-");
   const position = epoch === undefined ? { index } : { index, epoch };
   switch (type) {
     case "reset":

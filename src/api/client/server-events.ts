@@ -1,27 +1,21 @@
+import { StringDecoder } from "node:string_decoder";
+import { createParser, type EventSourceMessage } from "eventsource-parser";
 import { readAhead } from "./read-ahead.ts";
 
 const NEWLINE = 0x0a;
 
-/** The fields of a server-sent event, such as `event`, `id` and `data`. */
-export type ServerEvent = ReadonlyMap<string, string>;
+export type ServerEvent = Readonly<EventSourceMessage>;
 
-/** Parses server-sent events whose data is one line. Drops an incomplete last event. */
+/** Parses server-sent events. Drops an incomplete last event. */
 export async function* parseServerEvents(
   chunks: AsyncIterable<Buffer>,
 ): AsyncGenerator<ServerEvent, void, undefined> {
-  let fields = new Map<string, string>();
-  const partialLine: Buffer[] = [];
-  for await (let chunk of chunks) {
-    for (let end = chunk.indexOf(NEWLINE); end >= 0; end = chunk.indexOf(NEWLINE)) {
-      const line = Buffer.concat([...partialLine.splice(0), chunk.subarray(0, end)]).toString();
-      chunk = chunk.subarray(end + 1);
-      const colon = line.indexOf(":");
-      if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 1).trim());
-      if (line.trim() !== "") continue;
-      if (fields.has("data")) yield fields;
-      fields = new Map();
-    }
-    partialLine.push(chunk);
+  const events: ServerEvent[] = [];
+  const parser = createParser({ onEvent: (event) => events.push(event) });
+  const decoder = new StringDecoder();
+  for await (const chunk of chunks) {
+    parser.feed(decoder.write(chunk));
+    yield* events.splice(0);
   }
 }
 
@@ -41,14 +35,14 @@ export async function* readListingsAhead(
   let next = await events.next();
   async function* receivePages(stopped: AbortSignal): AsyncGenerator<Buffer> {
     stopped.addEventListener("abort", close);
-    for (; !next.done && next.value.get("event") === "list"; next = await events.next())
-      yield Buffer.from(next.value.get("data") ?? "");
+    for (; !next.done && next.value.event === "list"; next = await events.next())
+      yield Buffer.from(next.value.data);
   }
   try {
     while (!next.done) {
-      if (next.value.get("event") === "list") {
+      if (next.value.event === "list") {
         for await (const page of readAhead(receivePages))
-          yield new Map(Object.entries({ event: "list", data: page.toString() }));
+          yield { event: "list", data: page.toString() };
       } else {
         yield next.value;
         next = await events.next();

@@ -1,6 +1,8 @@
 // Loads a project whose files and variables were all sent in one request. Nothing is read from the
 // file system or the environment of the machine that runs this code.
+
 import { posix } from "node:path";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import type { StepRunner } from "../../lib/util/steps.ts";
 import { BudgetExceededError } from "./budget.ts";
 import {
@@ -14,6 +16,7 @@ import { createVariableScope } from "./project/environment.ts";
 import {
   type ComposeLoaderHost,
   createInMemoryLoaderHost,
+  toComposeError,
   UNKNOWN_SOURCE_LOCATION,
 } from "./project/files.ts";
 import { type ComposeProject, loadComposeProject } from "./project/load.ts";
@@ -79,7 +82,7 @@ function createUploadHost(
     paths.add(path);
   }
   const scope = createVariableScope({}, new DiagnosticCollector());
-  const text = variables.replace(/^\uFEFF/, "").replaceAll("\r\n", "\n");
+  const text = decodeVariables(variables);
   const entries = [...parseEnvFile(VARIABLES_FILE, text, scope)];
   for (const each of scope.diagnostics.list()) diagnostics.add(requireVariable(each));
   const env = Object.fromEntries(entries.map(([name, { value }]) => [name, value]));
@@ -87,6 +90,14 @@ function createUploadHost(
     ...createInMemoryLoaderHost(DIRECTORY, { ...files, [MAIN_FILE]: compose }, env),
     isUpload: true,
   };
+}
+
+function decodeVariables(variables: string): string {
+  try {
+    return decodeText(Buffer.from(variables), VARIABLES_FILE);
+  } catch (error) {
+    throw toComposeError(error, { ...UNKNOWN_SOURCE_LOCATION, file: VARIABLES_FILE });
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 import { METHODS } from "node:http";
 import Router from "@koa/router";
+import escapeHtml from "escape-html";
 import type { Context, Middleware } from "koa";
 import { KVORUM_VERSION } from "../../model/index.ts";
 import type { RequestState } from "./api-router.ts";
@@ -80,7 +81,7 @@ async function serveAsset(ctx: Context, name: string): Promise<void> {
     Vary: "Accept-Encoding",
     "X-Content-Type-Options": "nosniff",
   });
-  if (/\bgzip\b/.test(ctx.get("Accept-Encoding")))
+  if (ctx.acceptsEncodings("gzip"))
     setResponse(ctx, 200, { "Content-Encoding": "gzip" }, await file.compress());
   else setResponse(ctx, 200, {}, file.content);
 }
@@ -128,14 +129,3 @@ ${Object.entries(meta)
 
 /** Asset directory under the UI path. It cannot collide with a datacenter name. */
 const UI_ASSETS_PATH = "_/";
-
-const HTML: Readonly<Record<string, string>> = {
-  "&": "&amp;",
-  "<": "&lt;",
-  ">": "&gt;",
-  '"': "&quot;",
-};
-
-function escapeHtml(text: string): string {
-  return text.replace(/[&<>"]/g, (char) => HTML[char] ?? char);
-}

@@ -238,7 +238,7 @@ export class LastAnswers {
     this.#entries.delete(key);
     this.#emptyEntries.delete(key);
     const cache = countRows(entry.found) === 0 ? this.#emptyEntries : this.#entries;
-    cache.set(key, entry, estimateSizeBySampling([key, entry]));
+    cache.set(key, entry, { size: Math.ceil(estimateSizeBySampling([key, entry])) });
   }
 
   #serve(lookup: RemoteLookup): LookupResult | undefined {

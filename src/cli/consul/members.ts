@@ -1,4 +1,5 @@
 import { StatusError } from "../../api/client/index.ts";
+import { formatAddress } from "../../lib/platform/dial/index.ts";
 import { asJsonObject, asJsonObjects, asString, type JsonObject } from "../../lib/util/json.ts";
 import { mapValues } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
@@ -80,7 +81,7 @@ function parseMember(item: JsonObject, segment: string): Member {
   const tags = mapValues(asJsonObject(item["Tags"]), (value) => String(value));
   return {
     name: asString(item["Name"]),
-    address: hostPort(asString(item["Addr"]), Number(item["Port"] ?? 0)),
+    address: formatAddress(asString(item["Addr"]), Number(item["Port"] ?? 0)),
     status: STATUSES[Number(item["Status"] ?? 0)] ?? "unknown",
     tags,
     segment:
@@ -124,8 +125,4 @@ function formatDetailedTable(list: readonly Member[]): string {
 function bySegmentAndName(a: Member, b: Member): number {
   if (a.segment !== b.segment) return a.segment < b.segment ? -1 : 1;
   return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
-}
-
-function hostPort(host: string, port: number): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

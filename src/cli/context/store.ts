@@ -1,11 +1,13 @@
-import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
+import { mkdir, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type Environment, getEnvVariable } from "../../api/client/index.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import { dictionary, optional, record, SchemaError, stringSchema } from "../../lib/util/schema.ts";
 import type { FlagSet } from "../flags.ts";
+import { writePrivateFile } from "../private-file.ts";
 
 /** The name that stands for no context, so that only flags and the environment apply. */
 export const DEFAULT_CONTEXT = "default";
@@ -55,7 +57,7 @@ export async function readContexts(env: Environment): Promise<SavedContexts> {
   const path = findContextFile(env);
   if (path === undefined) return NO_CONTEXTS;
   try {
-    return savedContextsSchema(JSON.parse(await readFile(path, "utf8")), "the file");
+    return savedContextsSchema(JSON.parse(decodeText(await readFile(path), path)), "the file");
   } catch (error) {
     if (error instanceof Error && "code" in error && ABSENT_CODES.includes(error.code))
       return NO_CONTEXTS;
@@ -70,15 +72,10 @@ export async function writeContexts(env: Environment, saved: SavedContexts): Pro
   const path = findContextFile(env);
   if (path === undefined)
     throw new KvorumError("config", "Cannot save a context: set HOME or XDG_CONFIG_HOME");
-  const temporary = `${path}.${process.pid}`;
-  try {
-    await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-    const text = `${JSON.stringify(saved, undefined, 2)}\n`;
-    await writeFile(temporary, text, { mode: 0o600, flag: "wx", flush: true });
-    await rename(temporary, path);
-  } catch (error) {
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch((error: unknown) => {
     throw toFileError(error, "write", path);
-  }
+  });
+  await writePrivateFile(path, `${JSON.stringify(saved, undefined, 2)}\n`);
 }
 
 /** Returns a context. Throws an error with code `config` if there is none of that name. */

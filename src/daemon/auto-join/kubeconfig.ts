@@ -1,7 +1,9 @@
 // Finds the Kubernetes API server and its credentials, in a kubeconfig or in the agent's own pod.
+
 import { delimiter, dirname, join, resolve } from "node:path";
 import { parseDocument } from "yaml";
 import { formatAddress, type TlsIdentity } from "../../lib/platform/index.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
@@ -80,7 +82,7 @@ async function readKubeconfigs(path: string, context: LookupContext): Promise<re
 }
 
 function parseKubeconfig(path: string, content: Buffer): Section {
-  const document = parseDocument(content.toString());
+  const document = parseDocument(decodeText(content, path));
   const [error] = document.errors;
   // The parser's message quotes the line, which may hold a token.
   if (error !== undefined)
@@ -138,7 +140,7 @@ async function loadCredentials(user: Section, context: LookupContext): Promise<C
   const token =
     tokenFile === ""
       ? asString(fields["token"])
-      : (await readFile(resolve(directory, tokenFile), context)).toString();
+      : decodeText(await readFile(resolve(directory, tokenFile), context), tokenFile);
   return {
     token: token.trim(),
     cert: await readPem(user, "client-certificate", context),
@@ -181,7 +183,9 @@ async function readPem(
   const data = asString(fields[`${name}-data`]);
   if (data !== "") return Buffer.from(data, "base64");
   const path = asString(fields[name]);
-  return path === "" ? undefined : readFile(resolve(directory, path), context);
+  if (path === "") return undefined;
+  const content = await readFile(resolve(directory, path), context);
+  return Buffer.from(decodeText(content, path, { lossy: true }));
 }
 
 async function readFile(path: string, { files }: LookupContext): Promise<Buffer> {

@@ -1,4 +1,5 @@
 import { isIP } from "node:net";
+import { formatAddress } from "../../lib/platform/index.ts";
 import { ipToBigInt, parseIpBytes } from "../../lib/util/net/ip.ts";
 import { containsAddress, parseCidr } from "../../lib/util/net/subnet.ts";
 
@@ -21,9 +22,9 @@ export function stripIpBrackets(text: string): string {
   return text.startsWith("[") && text.endsWith("]") ? text.slice(1, -1) : text;
 }
 
-/** Formats `ip:port`, with brackets for IPv6. */
+/** Formats `ip:port`. An IPv6 address may already be in brackets. */
 export function joinHostPort(host: string, port: number): string {
-  return host.includes(":") ? `[${stripIpBrackets(host)}]:${port}` : `${host}:${port}`;
+  return formatAddress(stripIpBrackets(host), port);
 }
 
 export function isUnspecifiedAddress(ip: string): boolean {

@@ -212,18 +212,13 @@ async function readFile(
   const content = await files.read(path);
   if (content.length > MAX_CONFIG_FILE_BYTES)
     throw new ConfigError(`config: ${path} is larger than ${MAX_CONFIG_FILE_BYTES} bytes`);
-  const parse = (text: string): ConfigSource =>
-    parseConfigSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies);
   try {
-    return [parse(decodeText(content, path))];
+    const text = decodeText(content, path);
+    return [
+      parseConfigSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies),
+    ];
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
-    // Tolerate invalid UTF-8 that occurs only in comments, so that an existing configuration still
-    // loads after an upgrade.
-    const lossy = content.toString("utf8");
-    const isInCommentsOnly =
-      chosen === "hcl" && !lossy.replace(/^\s*(#|\/\/).*/gm, "").includes("\ufffd");
-    if (isInCommentsOnly) return [parse(lossy.replaceAll("\r\n", "\n"))];
     throw new ConfigError(error.message, { cause: error });
   }
 }

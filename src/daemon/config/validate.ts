@@ -1,3 +1,4 @@
+import { findInvalidBase64Offset } from "../../lib/util/encoding/base64.ts";
 import { parseCidr } from "../../lib/util/net/subnet.ts";
 import { isUuid } from "../../lib/util/uuid.ts";
 import { getServiceMetaError } from "../../model/index.ts";
@@ -87,7 +88,7 @@ export function validateSettings(
 
 function checkKey(key: string): void {
   if (key === "") return;
-  const errorOffset = findBase64Error(key);
+  const errorOffset = findInvalidBase64Offset(key);
   if (errorOffset !== undefined)
     throw new ConfigError(
       `encrypt has invalid key: illegal base64 data at input byte ${errorOffset}`,
@@ -239,18 +240,6 @@ export function getStartupWarnings(reader: ConfigReader, nodeName: string): read
     );
   if (expect > 1) out.push(`bootstrap_expect > 0: expecting ${expect} servers`);
   return out;
-}
-
-/**
- * Returns the offset of the first invalid base64 byte, as Go reports it, or `undefined` if the text
- * is valid.
- */
-function findBase64Error(text: string): number | undefined {
-  const validLength = /^[A-Za-z0-9+/]*/.exec(text)?.[0].length ?? 0;
-  const padding = text.slice(validLength);
-  if (padding === "" || (/^={1,2}$/.test(padding) && text.length % 4 === 0))
-    return text.length % 4 === 0 ? undefined : validLength - (validLength % 4);
-  return validLength;
 }
 
 /** Validates individual sections and records errors in `reader`. */

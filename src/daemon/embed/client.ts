@@ -10,6 +10,7 @@ import {
   warnOfUnknownFields,
 } from "../../api/client/index.ts";
 import { emitWarning } from "../../lib/platform/dial/index.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { AgentApi } from "./apis/agent.ts";
@@ -328,7 +329,7 @@ function followTokenFile(file: string): () => string | undefined {
     try {
       // A pipe can be read only once.
       if (!isFirst && !statSync(path).isFile()) return undefined;
-      const token = readFileSync(path, "utf8").trim();
+      const token = decodeText(readFileSync(path), String(path)).trim();
       if (token === "" || token === last) return undefined;
       last = token;
       return token;

@@ -45,11 +45,11 @@ export function resolveManagerAddresses({
     );
   // The Docker CLI sends 0.0.0.0 by default, which Docker treats as all IPv4 and IPv6 addresses.
   const listenFor = (advertised: string): string =>
-    joinHostPort(isUnspecified(listenIp) && isIP(advertised) === 6 ? "::" : listenIp, listenPort);
+    formatAddress(isUnspecified(listenIp) && isIP(advertised) === 6 ? "::" : listenIp, listenPort);
   if (advertise === "")
     return {
       listen: listenFor(own),
-      advertise: joinHostPort(isUnspecified(listenIp) ? own : listenIp, listenPort),
+      advertise: formatAddress(isUnspecified(listenIp) ? own : listenIp, listenPort),
       agentAddress: own,
     };
   const [host, port] = splitManagerAddress(advertise, listenPort);
@@ -59,7 +59,7 @@ export function resolveManagerAddresses({
       400,
       "advertise address must be a non-zero IP address or network interface (with optional port number)",
     );
-  return { listen: listenFor(ip), advertise: joinHostPort(ip, port), agentAddress: own };
+  return { listen: listenFor(ip), advertise: formatAddress(ip, port), agentAddress: own };
 }
 
 /**
@@ -78,8 +78,8 @@ export function followAgentAddress(
     return { listen: stored.listen, advertise: stored.advertise, agentAddress: own };
   const follow = (ip: string): string => (ip === previous ? own : ip);
   return resolveManagerAddresses({
-    listen: joinHostPort(follow(listenHost), listenPort),
-    advertise: joinHostPort(follow(host), port),
+    listen: formatAddress(follow(listenHost), listenPort),
+    advertise: formatAddress(follow(host), port),
     own,
     interfaces,
   });
@@ -132,13 +132,6 @@ function resolveHostOrInterface(
 
 function isUnspecified(ip: string): boolean {
   return ip === "0.0.0.0" || ip === "::";
-}
-
-/**
- * Joins an IP address and a port. Does not validate the port; an invalid port fails on first use.
- */
-function joinHostPort(ip: string, port: string): string {
-  return `${formatAddress(ip, 0).slice(0, -1)}${port}`;
 }
 
 /**

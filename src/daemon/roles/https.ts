@@ -1,7 +1,7 @@
 import type { HttpsCredentials, HttpsOptions } from "../../api/consul/index.ts";
 import type { CertificateKeyPair } from "../../lib/pki/index.ts";
 import type { FileSystem, TlsIdentity } from "../../lib/platform/index.ts";
-import { decodeAsciiText } from "../../lib/util/encoding/text-file.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { ProtocolTlsSettings, RuntimeConfig } from "../config/index.ts";
 
@@ -138,7 +138,7 @@ async function readPemFile(key: string, path: string, files: FileSystem): Promis
   }
   if (content === undefined)
     throw new KvorumError("config", `${key}: open ${path}: no such file or directory`);
-  const text = decodeAsciiText(content, path);
+  const text = decodeText(content, path, { lossy: true });
   if (!text.includes("-----BEGIN "))
     throw new KvorumError("config", `${key}: ${path} contains no PEM data`);
   return Buffer.from(text);

@@ -1,5 +1,7 @@
 // Reads the standard AWS variables.
+
 import type { FileSystem } from "../platform/index.ts";
+import { decodeText } from "../util/encoding/text-file.ts";
 import { getErrorMessage, KvorumError, wrapError } from "../util/errors.ts";
 import { sdk } from "./sdk.ts";
 
@@ -28,7 +30,7 @@ export async function readCaBundle(
   const content = await files.read(path);
   if (content === undefined)
     throw new KvorumError("config", `AWS_CA_BUNDLE "${path}" does not exist`);
-  return content.toString();
+  return decodeText(content, path, { lossy: true });
 }
 
 /**

@@ -57,6 +57,7 @@ export class Lexer {
   #lineStart = 0;
 
   constructor(text: string) {
+    // Stored ACL rules may begin with a byte order mark, because they arrive inside JSON.
     this.#text = text.startsWith("\ufeff") ? text.slice(1) : text;
   }
 

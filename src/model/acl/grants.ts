@@ -87,7 +87,7 @@ export class AuthorizerFactory {
     const { capacity = MAX_COMPILED_POLICY_WEIGHT } = options;
     this.#options = options;
     this.#policies = new LruCache(capacity);
-    this.#derived = new LruCache(capacity / 2);
+    this.#derived = new LruCache(Math.ceil(capacity / 2));
   }
 
   /** Number of policies, identities and merged policies that were compiled. */
@@ -161,7 +161,7 @@ export class AuthorizerFactory {
   *#compileInSteps(text: string): Generator<void, CachedPolicy> {
     const policy = yield* compilePoliciesInSteps([yield* parseAclRulesInSteps(text)]);
     const compiled = { id: ++this.#compilations, policy };
-    this.#policies.set(text, compiled, COMPILED_POLICY_BASE_WEIGHT + text.length);
+    cachePolicy(this.#policies, text, compiled, COMPILED_POLICY_BASE_WEIGHT + text.length);
     return compiled;
   }
 
@@ -184,7 +184,7 @@ export class AuthorizerFactory {
     if (cached !== undefined) return cached;
     const compiled = { id: ++this.#compilations, policy: compile() };
     const weight = COMPILED_POLICY_BASE_WEIGHT + compiled.policy.ruleCount * MERGED_RULE_WEIGHT;
-    this.#derived.set(key, compiled, weight);
+    cachePolicy(this.#derived, key, compiled, weight);
     return compiled;
   }
 }
@@ -213,4 +213,14 @@ export function buildNodeIdentityRules(node: string): PolicyRules {
     named: [rule("node", node, false, "write"), rule("service", "", true, "read")],
     global: {},
   };
+}
+
+/** Caches a policy even if it exceeds the capacity, so that it is not compiled for every request. */
+function cachePolicy(
+  cache: LruCache<string, CachedPolicy>,
+  key: string,
+  policy: CachedPolicy,
+  weight: number,
+): void {
+  cache.set(key, policy, { size: Math.min(weight, cache.maxSize) });
 }

@@ -128,7 +128,7 @@ export class KvListCache {
       return;
     }
     // Copy the name, because a sliced string would keep the entire request line in memory.
-    this.#cache.set(flattenString(name), encoded, encoded.retainedBytes);
+    this.#cache.set(flattenString(name), encoded, { size: Math.ceil(encoded.retainedBytes) });
   }
 }
 

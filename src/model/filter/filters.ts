@@ -75,7 +75,7 @@ export class FilterCache {
     if (expression.length > MAX_CACHED_FILTER_LENGTH || budget.patterns > MAX_CACHED_PATTERNS)
       return test;
     const weight = Math.max(1, (budget.patterns * MAX_CACHED_FILTERS) / MAX_CACHED_PATTERNS);
-    cache.set(expression, test, weight);
+    cache.set(expression, test, { size: Math.ceil(weight) });
     this.#tests.set(kind, cache);
     return test;
   }

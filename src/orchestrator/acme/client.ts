@@ -9,6 +9,7 @@ import {
   type Platform,
   parseJsonTime,
 } from "../../lib/platform/index.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
@@ -52,7 +53,8 @@ export async function openAcmeSession(
   accountKey: string,
   signal: AbortSignal,
 ): Promise<AcmeSession> {
-  const ca = caFile === "" ? "" : (await platform.files.read(caFile))?.toString();
+  const content = caFile === "" ? undefined : await platform.files.read(caFile);
+  const ca = content === undefined ? "" : decodeText(content, caFile, { lossy: true });
   if (caFile !== "" && !ca) throw new Error(`acme.ca_file ${caFile} is missing or empty`);
   const identity = getOutboundIdentity(ca);
   const session = new HttpSession(platform, { identity, signal }, createPrivateKey(accountKey));
@@ -60,6 +62,10 @@ export async function openAcmeSession(
   return session;
 }
 
+/**
+ * The package `acme-client` 5.4 cannot replace this class. It has no renewal information (RFC 9773),
+ * which `getRenewalWindow` reads, and adds 960 KiB to the bundle after minification.
+ */
 class HttpSession implements AcmeSession {
   readonly #platform: AcmePlatform;
   readonly #connection: Connection;

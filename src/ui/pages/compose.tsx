@@ -1,3 +1,4 @@
+import { legacyHookDecode } from "@exodus/bytes/encoding-browser.js";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ResponseError, sendJson, useMutation } from "../api.ts";
 import { ErrorMessage, PageTitle } from "../components.tsx";
@@ -210,20 +211,10 @@ function takeFiles(input: HTMLInputElement): readonly File[] {
   return files;
 }
 
-/** Decodes UTF-8 or UTF-16 text. Returns `undefined` if the bytes are neither. */
+/** Decodes UTF-8, or UTF-16 with a byte order mark. Returns `undefined` for other encodings. */
 function decodeText(bytes: Uint8Array): string | undefined {
-  const [first, second] = bytes;
-  const isLittleEndian = first === 0xff || second === 0;
-  const encoding = isLittleEndian
-    ? "utf-16le"
-    : first === 0xfe || first === 0
-      ? "utf-16be"
-      : "utf-8";
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes).replaceAll("\r\n", "\n");
-  } catch {
-    return undefined;
-  }
+  const text = legacyHookDecode(bytes).replace(/\r\n?/g, "\n");
+  return /[\0\ufffd]/.test(text) ? undefined : text;
 }
 
 async function readAddedFile(file: File): Promise<ComposeAttachment> {

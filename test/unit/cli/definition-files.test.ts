@@ -7,8 +7,6 @@ describe("files of service definitions", () => {
   const refused = [
     ["", /no service is defined/],
     ["{}", /no service is defined/],
-    [`# web\r${service}\r`, /end with CR/],
-    [`${service}\r// next\r${service}\r`, /end with CR/],
     ["service { port = 1 }", /name/i],
   ] as const;
   for (const [input, message] of refused)
@@ -21,11 +19,11 @@ describe("files of service definitions", () => {
       }
     });
 
-  it("may have CR line ends that hide nothing", async () => {
+  it("may end a comment with CR alone", async () => {
     await using agent = await ScriptedAgent.start([
       { request: "PUT /v1/agent/service/deregister/a", answer: "" },
     ]);
-    const input = `# web\r\n${service}\rlog_level = "info"\r# end\r`;
+    const input = `# web\r${service}\rlog_level = "info"\r# end\r`;
     const { out } = await kvorum(["services", "deregister", "-"], { env: agent.env, input });
     assert.equal(out, "Deregistered service: a\n");
   });

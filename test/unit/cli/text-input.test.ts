@@ -10,10 +10,10 @@ const directory = createTempDirectory("text-input");
 const ENCODINGS: Record<string, (text: string) => Buffer> = {
   "UTF-8 with a BOM": (text) => Buffer.from(`\ufeff${text}`),
   CRLF: (text) => Buffer.from(text.replaceAll("\n", "\r\n")),
+  CR: (text) => Buffer.from(text.replaceAll("\n", "\r")),
   "UTF-16LE with a BOM and CRLF": (text) =>
     Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
   "UTF-16BE with a BOM": (text) => Buffer.from(`\ufeff${text}`, "utf16le").swap16(),
-  "UTF-16LE without a BOM": (text) => Buffer.from(text, "utf16le"),
 };
 
 const SERVICE_JSON = '{\n"service": {"name": "web", "tags": ["café"]}}\n';
@@ -101,12 +101,9 @@ describe("commands that read a text file", () => {
     });
   }
 
-  it("accepts a configuration file in every supported encoding, or with a Latin-1 comment", async () => {
+  it("accepts a configuration file in every supported encoding", async () => {
     const text = `# café\ndata_dir = "${directory}"\nbind_addr = "127.0.0.1"\n`;
-    for (const encode of [
-      ...Object.values(ENCODINGS),
-      (plain: string) => Buffer.from(plain, "latin1"),
-    ]) {
+    for (const encode of Object.values(ENCODINGS)) {
       assert.equal(
         (await run("validate FILE", "agent.HCL", encode(text))).out,
         "Configuration is valid!\n",

@@ -145,6 +145,6 @@ export class ProjectFileReader {
   }
 }
 
-function toComposeError(error: unknown, at: SourceLocation): unknown {
+export function toComposeError(error: unknown, at: SourceLocation): unknown {
   return error instanceof FileError ? createComposeError(at, error.message) : error;
 }

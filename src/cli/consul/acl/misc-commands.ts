@@ -3,6 +3,7 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, runWithClient, withApiClient } from "../../command-helpers.ts";
 import { readSecretArgument, readTextArgument } from "../../input.ts";
+import { writePrivateFile } from "../../private-file.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
 import {
   ACL_API_FLAGS,
@@ -153,8 +154,7 @@ export const loginCommand: Command = {
       const token = await client.json("POST", "/v1/acl/login", {
         body: writeJson({ AuthMethod: flags.string("method"), BearerToken: bearer, Meta: meta }),
       });
-      const { writePrivateFile: writePrivate } = await import("./sink.ts");
-      await writePrivate(
+      await writePrivateFile(
         flags.string("token-sink-file"),
         isJsonObject(token) ? String(token["SecretID"]) : "",
       );

@@ -1,3 +1,4 @@
+import { parse as parseCsv } from "csv-parse/sync";
 import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 
 /** Parses a CPU count such as `0.5` into billionths of a CPU. */
@@ -16,21 +17,9 @@ export function parseNanoCpus(text: string): number {
 export function parseCsvFields(
   text: string,
 ): readonly (readonly [name: string, value: string | undefined])[] {
-  const fields: string[] = [];
-  let field = "";
-  let quoted = false;
-  for (let at = 0; at < text.length; at++) {
-    const char = text.charAt(at);
-    if (quoted && char === '"' && text.charAt(at + 1) === '"') {
-      field += '"';
-      at += 1;
-    } else if (char === '"' && (quoted || field === "")) quoted = !quoted;
-    else if (char === "," && !quoted) {
-      fields.push(field);
-      field = "";
-    } else field += char;
-  }
-  return [...fields, field].map((each) => {
+  // No argument contains NUL, so a line break stays in its field.
+  const [fields = [""]] = parseCsv(text, { relax_quotes: true, record_delimiter: "\0" });
+  return fields.map((each) => {
     const separator = each.indexOf("=");
     return separator < 0
       ? [each.trim().toLowerCase(), undefined]

@@ -1,6 +1,6 @@
 import { createSecretKey, type KeyObject } from "node:crypto";
 import type { FileSystem } from "../../../lib/platform/index.ts";
-import { decodeAsciiText } from "../../../lib/util/encoding/text-file.ts";
+import { decodeText } from "../../../lib/util/encoding/text-file.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 
 /** The operator's key, which is used only to wrap data keys. */
@@ -30,9 +30,7 @@ export async function readMasterKeys(
   if (content === undefined)
     throw new KvorumError("config", `Cannot read data_key_file "${path}": there is no such file`);
   const keys: MasterKey[] = [];
-  for (const [at, line] of decodeAsciiText(content, path)
-    .split(/\r\n|\r|\n/)
-    .entries()) {
+  for (const [at, line] of decodeText(content, path, { lossy: true }).split("\n").entries()) {
     const text = line.trim();
     if (text === "" || text.startsWith("#")) continue;
     const key = parseMasterKey(text);

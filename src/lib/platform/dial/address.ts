@@ -18,7 +18,7 @@ export function parseAddress(address: string): HostPort {
   return { host, port };
 }
 
-export function formatAddress(host: string | undefined, port: number | undefined): string {
+export function formatAddress(host: string | undefined, port: number | string | undefined): string {
   const name = host ?? "?";
   return `${name.includes(":") ? `[${name}]` : name}:${port ?? 0}`;
 }

@@ -1,9 +1,9 @@
+import pLimit from "p-limit";
 import { KvorumError } from "../errors.ts";
 
 /** Runs tasks one at a time in FIFO order. */
 export class SerialQueue {
-  #last: Promise<unknown> = Promise.resolve();
-  #waiting = 0;
+  readonly #limit = pLimit(1);
   readonly #capacity: number;
 
   /** `capacity` is the maximum number of queued tasks, including the running one. */
@@ -12,7 +12,11 @@ export class SerialQueue {
   }
 
   get isBusy(): boolean {
-    return this.#waiting > 0;
+    return this.#length > 0;
+  }
+
+  get #length(): number {
+    return this.#limit.activeCount + this.#limit.pendingCount;
   }
 
   /**
@@ -20,16 +24,8 @@ export class SerialQueue {
    * full.
    */
   async run<T>(task: () => Promise<T>): Promise<T> {
-    if (this.#waiting >= this.#capacity)
+    if (this.#length >= this.#capacity)
       throw new KvorumError("too-many-requests", "Too many requests are waiting");
-    this.#waiting++;
-    const result = this.#last.then(task);
-    // The caller receives the error, and the next task still runs.
-    this.#last = result.catch(() => undefined);
-    try {
-      return await result;
-    } finally {
-      this.#waiting--;
-    }
+    return this.#limit(task);
   }
 }

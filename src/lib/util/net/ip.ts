@@ -1,3 +1,5 @@
+import ipaddr from "ipaddr.js";
+
 /**
  * Parses an IP address into 4 or 16 bytes. Returns `undefined` if it is invalid or has a zone. Like
  * Go before 1.17, accepts leading zeros in IPv4 octets.
@@ -17,17 +19,7 @@ export function parseIpBytes(text: string): Buffer | undefined {
  */
 export function formatIpBytes(bytes: Uint8Array): string | undefined {
   if (bytes.length === 4) return bytes.join(".");
-  if (bytes.length !== 16) return undefined;
-  const groups = Array.from({ length: 8 }, (_, at) =>
-    (((bytes[2 * at] ?? 0) << 8) | (bytes[2 * at + 1] ?? 0)).toString(16),
-  );
-  const runs = groups
-    .map((_, at) => groups.slice(at).findIndex((group) => group !== "0"))
-    .map((run, at) => (run === -1 ? 8 - at : run));
-  const longest = Math.max(...runs);
-  if (longest < 2) return groups.join(":");
-  const from = runs.indexOf(longest);
-  return `${groups.slice(0, from).join(":")}::${groups.slice(from + longest).join(":")}`;
+  return bytes.length === 16 ? new ipaddr.IPv6([...bytes]).toRFC5952String() : undefined;
 }
 
 /**
@@ -82,6 +74,10 @@ function parseIpv4Number(text: string): number | undefined {
   return parts === 4 && part !== -1 ? value * 256 + part : undefined;
 }
 
+/**
+ * The parser of `ipaddr.js` 2.5 differs from Go's: it reads `::1.2.3.4` as `::ffff:1.2.3.4`, and
+ * accepts hexadecimal octets.
+ */
 function parseIpv6Bytes(text: string): Buffer | undefined {
   const dotted = text.lastIndexOf(":") + 1;
   const last = text.includes(".", dotted) ? parseIpv4Number(text.slice(dotted)) : undefined;

@@ -61,7 +61,7 @@ export class SigningKey {
     const signed = Buffer.from(`${header}.${payload}`);
     if (!verify("sha256", signed, key, Buffer.from(signature, "base64url"))) return undefined;
     const claims: object = JSON.parse(Buffer.from(payload, "base64url").toString());
-    this.#verified.set(token, claims, token.length);
+    this.#verified.set(token, claims, { size: token.length });
     return claims;
   }
 }

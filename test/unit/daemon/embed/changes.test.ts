@@ -213,8 +213,8 @@ describe("a change stream", () => {
         yield Buffer.of(byte);
     }
     const events: unknown[] = [];
-    for await (const event of parseServerEvents(splitBytes())) events.push(...event);
-    assert.deepEqual(events, [["data", '"é:"']]);
+    for await (const event of parseServerEvents(splitBytes())) events.push(event.data);
+    assert.deepEqual(events, ['"é:"']);
   });
 
   it("resumes after silence, and hides a listing until it is complete", async (t) => {

@@ -28,7 +28,7 @@ export type JournalPayload =
       readonly status: string;
       readonly before: string;
       readonly output: string;
-      /** The ID of the check's instance. Servers of 0.5.0 omit it. */
+      /** The ID of the check's instance. */
       readonly instance?: string;
     }
   /** An instance entered or left the catalog. */
@@ -202,12 +202,11 @@ export interface JournalRequest {
   /** Restricts events to those about this service, ignoring case. */
   readonly service?: string | undefined;
   /**
-   * If true, includes `scale` and `task` events and the cause of a failed update. Older agents
-   * cannot decode this data. If cluster administration is restricted, only administrators may read
-   * it.
+   * If true, includes `scale` and `task` events and the cause of a failed update. If cluster
+   * administration is restricted, only administrators may read them.
    */
   readonly workloads?: boolean | undefined;
-  /** If true, adds `instance` events to those of `kinds`. Older agents cannot decode them. */
+  /** If true, adds `instance` events to those of `kinds`. */
   readonly instances?: boolean | undefined;
   /** How long to wait for a new event if there are none. */
   readonly waitMs: number;

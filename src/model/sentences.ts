@@ -642,8 +642,6 @@ export const RECOGNIZED_SENTENCES = {
     "This Ingress does not serve {what}, because a route outside this namespace does. To share, an operator can add {host} to the annotation {key} of namespace {name}",
   "host-shared":
     "An older Ingress also serves {what}, and this route's restrictions do not cover its paths. Delete it, or add {host} to the annotation {key} of its namespace",
-  "closed-old-nodes": "nodes that run an older release cannot enforce the route's options",
-  "upgrade-them": "upgrade them",
   "closed-regex": "the path {path} is a regular expression",
   "use-prefix": "use a prefix, or {pattern}",
   "closed-rewrite": "rewrite-target {path} is not a path, or a prefix and the captured rest",

@@ -5,7 +5,6 @@ import { SetMap } from "../lib/util/collections/set-map.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { MethodRequest } from "../model/index.ts";
 import {
-  DELIVERY_FEATURE_LEVEL,
   type DeliveryJob,
   type DeliverySearch,
   listAllowedDeliveries,
@@ -46,11 +45,6 @@ interface Search {
   readonly candidates: Map<string, Candidate>;
   requestedAt: number;
   sender?: NodeRow;
-}
-
-/** Reports whether a node's agent can send and receive deliveries. */
-export function supportsDeliveries({ description }: NodeRow): boolean {
-  return (description?.FeatureLevel ?? 0) >= DELIVERY_FEATURE_LEVEL;
 }
 
 /**
@@ -203,7 +197,7 @@ export class DeliveryBroker {
   /** Applies the changes to the nodes since the last call. */
   #updateSenders({ nodes }: WorkloadStateView): void {
     for (const { key, after } of diffTrees(this.#knownNodes, nodes)) {
-      const canSend = after && after.status.state !== "down" && supportsDeliveries(after);
+      const canSend = after?.description !== undefined && after.status.state !== "down";
       const group = after?.spec.Role === "manager" ? this.#managers : this.#workers;
       for (const ids of [this.#managers, this.#workers])
         if (canSend && ids === group) ids.add(key);

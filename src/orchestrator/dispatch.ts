@@ -34,12 +34,8 @@ type LeaderSources = LeaderQuerySources & { readonly control: ControlRunner };
  * which implements it, depends on the orchestrator.
  */
 export type EngineAdapterFactory = (
-  leader: LeaderSources,
-) => (
-  request: EngineRequest,
-  checkPrivilege?: PrivilegeCheck,
-  openChunks?: ChunkStreamOpener,
-) => Promise<EngineResponse>;
+  leader: LeaderQuerySources,
+) => (request: EngineRequest, openChunks?: ChunkStreamOpener) => Promise<EngineResponse>;
 
 /** Control methods and queries have their own tables, in `control/` and `queries/`. */
 type MethodHandlers<Methods extends OrchestratorMethod> = {

@@ -165,12 +165,8 @@ export function createOrchestrator(
   };
   const leader = { ...sources, control };
   const dispatch = createDispatcher<OrchestratorMethod>(leader, {
-    "Swarm.Request": ({ request, options }, { access, openChunks }) =>
-      createEngineAdapter(leader)(
-        request,
-        (needed) => access.checkPrivilege(options.token, needed),
-        openChunks,
-      ),
+    "Swarm.Request": ({ request }, { openChunks }) =>
+      createEngineAdapter(sources)(request, openChunks),
     "Swarm.Admit": ({ admission }) => admissions.submit(admission),
     "Swarm.Report": async ({ report }) => {
       await deleteRemovedVolumes(context, report);

@@ -49,17 +49,13 @@ export function createPreview(
       control,
     };
     const dispatch = createDispatcher<PreviewMethod>(leader, {
-      "Swarm.Request": async ({ request }, { access, openChunks }) => {
+      "Swarm.Request": async ({ request }, { openChunks }) => {
         const descriptions = returnsDescriptions(request)
           ? await context.describeMembers?.()
           : undefined;
         const described = { ...context, view: () => buildView(context, descriptions) };
         const handle = createEngineAdapter({ ...leader, context: described });
-        return handle(
-          request,
-          (needed) => access.checkPrivilege(options.token, needed),
-          openChunks,
-        );
+        return handle(request, openChunks);
       },
     });
     return dispatch(method, request, call);

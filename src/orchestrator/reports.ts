@@ -220,7 +220,7 @@ function getStatusAfterReport(
  */
 function toTaskReport(
   view: WorkloadStateView,
-  { nodeId, restartsRestoredTasks = false }: NodeReport,
+  { nodeId }: NodeReport,
   taskId: string,
   status: TaskStatus,
   now: number,
@@ -229,7 +229,7 @@ function toTaskReport(
   if (task === undefined || task.nodeId !== nodeId || !movesForward(task, status)) return undefined;
   // An agent shuts a task down only on request. If a restore has canceled the request, the task
   // may be running again, so its slot must not appear free.
-  if (restartsRestoredTasks && status.state === "shutdown" && shouldTaskRun(task)) return undefined;
+  if (status.state === "shutdown" && shouldTaskRun(task)) return undefined;
   return {
     taskId,
     seen: task.modifyIndex,

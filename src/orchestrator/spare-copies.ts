@@ -6,7 +6,6 @@ import type { Scope } from "../lib/util/scope.ts";
 import { untilAborted } from "../lib/util/steps.ts";
 import { SPARE_COPY_EVENT } from "../model/index.ts";
 import {
-  DELIVERY_FEATURE_LEVEL,
   type DeliveryRedundancy,
   getTaskView,
   isOneOff,
@@ -31,7 +30,7 @@ const FIRST_RETRY_MS = 2_000;
 const FAILURE_RETRY_MS = 30_000;
 /** Holders are asked again at this interval, because a user may have pruned their images. */
 const RECHECK_INTERVAL_MS = 120_000;
-const REQUIREMENTS = [{ capability: "containers", level: DELIVERY_FEATURE_LEVEL }] as const;
+const REQUIREMENTS = [{ capability: "containers" }] as const;
 
 interface Copy {
   readonly state: "wanted" | "held" | "failed";

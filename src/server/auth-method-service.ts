@@ -27,8 +27,6 @@ type MethodSettings = Pick<AclAuthMethodRow, "type" | "config">;
 export interface AuthMethodService {
   /** Validates an auth method's settings. If `offline` is set, does not contact the key server. */
   check(method: MethodSettings, options?: { readonly offline: boolean }): void | Promise<void>;
-  /** Describes where a stored method does not work as it did in the version that stored it. */
-  findWarnings(method: MethodSettings): Promise<readonly string[]>;
   checkSelector(method: MethodSettings, selector: string): void;
   /** Returns the variables that the method's binding rules may use, with placeholder values. */
   variables(method: AclAuthMethodRow): Readonly<Record<string, string>>;
@@ -39,7 +37,6 @@ export interface AuthMethodService {
 /** A stub for servers started without auth methods. */
 export const NOOP_AUTH_METHOD_SERVICE: AuthMethodService = {
   check: throwUnavailable,
-  findWarnings: async () => [],
   checkSelector: throwUnavailable,
   variables: () => ({}),
   authenticate: async () => throwUnavailable(),

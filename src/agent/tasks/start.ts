@@ -538,8 +538,8 @@ function isProcess({ spec }: TaskRow): boolean {
 }
 
 /**
- * Returns a stub driver that reports the missing capability and rejects any task that an older
- * leader assigns anyway.
+ * Returns a stub driver that reports the missing capability and rejects any task that the leader
+ * assigns anyway.
  */
 function unavailableDriver(capability: "containers" | "processes", reason: string): TaskDriver {
   const reject = (): Promise<never> => Promise.reject(new TaskError(reason));

@@ -176,7 +176,6 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
     ...toSpecs(workload),
     services: services.map((spec) => dropUnstartedDependencies(spec, workload, current)),
     volumes: [...volumes.values()],
-    // Older agents reject this field, so it is sent only where it matters.
     ...(!ignoresOrphans &&
       !options.removesOrphans &&
       omitEmpty({ orphans: orphans.filter(getsSecondWriter) })),

@@ -26,8 +26,8 @@ export async function initializeDestination(
   datacenter: string,
   markerId: string,
 ): Promise<void> {
-  // Servers of 0.6.0 need the marker in a bucket too.
-  await destination.put(getMarkerName(datacenter), [Buffer.from(markerId)]);
+  if (destination.canBeUnmounted)
+    await destination.put(getMarkerName(datacenter), [Buffer.from(markerId)]);
   await destination.delete(getLossNoteName(datacenter));
   for (const name of await destination.list())
     if (name.startsWith(getForeignNotePrefix(datacenter))) await destination.delete(name);
@@ -75,7 +75,7 @@ export class DestinationGuard {
     if (!destination.canBeUnmounted) return "";
     const marker = await readObject(destination, getMarkerName(datacenter));
     if (marker === undefined) await this.#refuseEmptyDirectory();
-    // Version 0.6.0 writes markers without an ID.
+    // A stored marker may have no ID.
     const markerId = marker?.toString().trim() || (await this.#writeMarker());
     if (this.#record === undefined) await this.#saveRecord({ markerId, snapshot: "" });
     share?.announceMarker(markerId);
@@ -115,25 +115,18 @@ export class DestinationGuard {
     if (dataDir === "") return undefined;
     const content = await platform.files.read(join(dataDir, RECORD_FILE));
     const [location, snapshot = "", markerId = ""] = content?.toString().split("\n") ?? [];
-    const isSame = location === destination.location || location === formatLocation(destination);
+    // A stored record may have a slash after a bucket's location.
+    const isSame = location === destination.location || location === `${destination.location}/`;
     return isSame ? { markerId, snapshot } : undefined;
   }
 
   async #saveRecord({ markerId, snapshot }: DestinationRecord): Promise<void> {
     const { platform, dataDir, destination } = this.#options;
     if (markerId === this.#record?.markerId && snapshot === this.#record.snapshot) return;
-    const content = Buffer.from(`${formatLocation(destination)}\n${snapshot}\n${markerId}\n`);
+    const content = Buffer.from(`${destination.location}\n${snapshot}\n${markerId}\n`);
     if (dataDir !== "") await platform.files.replace(join(dataDir, RECORD_FILE), content);
     this.#record = { markerId, snapshot };
   }
-}
-
-/**
- * Returns the location for the record. After a rollback, version 0.6.0 would demand a marker in a
- * bucket that it recognizes. The added slash makes it create one instead.
- */
-function formatLocation({ location, canBeUnmounted }: Destination): string {
-  return canBeUnmounted ? location : `${location}/`;
 }
 
 function isSnapshotLost(name: string, { epoch, names, snapshots }: EpochListing): boolean {

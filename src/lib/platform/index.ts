@@ -136,7 +136,7 @@ export { releaseMemoryAfterBursts, trimMallocWhenQuiet } from "./release-memory.
 export { isSameSecret } from "./same-secret.ts";
 export { realClock } from "./time/clock.ts";
 export { onClockJump, WallClockMonitor } from "./time/clock-jumps.ts";
-export { getNextCronTime, requiresBothCronDays } from "./time/cron.ts";
+export { getNextCronTime } from "./time/cron.ts";
 export { Deadline } from "./time/deadline.ts";
 export {
   formatFixedWidthNanoTime,

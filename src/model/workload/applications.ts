@@ -29,7 +29,7 @@ export interface ApplicationDetails extends ApplicationSummary {
   /** False for the namespaces that always exist. */
   readonly Removable: boolean;
   readonly Services: readonly ApplicationService[];
-  /** The overview's problems of its routes, volumes and other objects. Older servers omit it. */
+  /** The overview's problems of its routes, volumes and other objects. */
   readonly ProblemIDs?: readonly string[];
   readonly Routes: readonly ServiceRoute[];
   /** The objects that a removal deletes. Empty unless they were requested. */

@@ -70,14 +70,13 @@ export interface AppliedObject extends ObjectReference {
   readonly id: string;
   /** `replace` removes and recreates a service whose mode changes. */
   readonly action: "create" | "update" | "replace" | "remove" | "unchanged";
-  /** A service's `specIndex` after the request. Older leaders omit it. */
+  /** A service's `specIndex` after the request. */
   readonly revision?: number;
   /** True for a new volume whose data a node already has. */
   readonly adoptsData?: boolean;
   readonly warnings: readonly string[];
   /**
-   * For a dry run, the fields of an existing service that would change. Older leaders omit this
-   * list.
+   * For a dry run, the fields of an existing service that would change.
    */
   readonly changes?: readonly FieldChange[];
 }
@@ -110,7 +109,7 @@ export const NAMESPACE_TABLES = [
   "tasks",
 ] as const satisfies readonly (keyof NamespaceContents)[];
 
-/** Carries `getApplyBasis`. It is not part of the request, whose unknown fields older agents reject. */
+/** The HTTP header that carries `getApplyBasis`. */
 export const APPLY_BASIS_HEADER = "x-kvorum-basis";
 
 /** Returns a checksum of the services that a client saw in a namespace. Their IDs are random. */

@@ -27,7 +27,7 @@ export interface AutoscalingExplanation {
    * Explains the autoscaler's latest decision, even if that decision was to keep the replica count.
    */
   readonly summary: string;
-  /** `summary` as codes. Older servers omit it. */
+  /** `summary` as codes. */
   readonly explanation?: Explanation;
   readonly lastChange?: AutoscaleRecord;
 }

@@ -96,7 +96,7 @@ export function hasTaskContainerExited({ status }: Pick<TaskRow, "status">): boo
  */
 export function isTaskExitConfirmed({ status }: Pick<TaskRow, "status">): boolean {
   if (status.state !== "failed") return status.state === "complete" || status.state === "shutdown";
-  // Only an exit has this error code. Older agents send none, but still report the exit status.
+  // Only an exit has this error code. A stored status may have only the exit status.
   return readError(status)?.Code === "task-error" || (status.exitCode ?? 0) !== 0;
 }
 

@@ -151,7 +151,7 @@ export interface TaskVolume {
    * updated if the volume is mounted with a subpath.
    */
   readonly Files?: readonly FileSource[];
-  /** Further files of a `Files` volume. An agent below `TOKEN_FEATURE_LEVEL` omits them. */
+  /** Further files of a `Files` volume. */
   readonly Tokens?: readonly TokenFile[];
   /**
    * Refers to a persistent volume by name. If `PerSlot` is set, each replica uses its own volume,

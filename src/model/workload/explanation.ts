@@ -14,7 +14,7 @@ export interface WorkloadExplainResponse {
   readonly name: string;
   /** A summary of the overall status. */
   readonly summary: string;
-  /** `summary` as codes. It is absent for a port. Older servers omit it, and all conditions. */
+  /** `summary` as codes. It is absent for a port. */
   readonly explanation?: Explanation;
   readonly condition?: Condition;
   readonly tasks: readonly TaskPlacementExplanation[];

@@ -159,9 +159,8 @@ export const WORKLOAD_METHODS = {
   ),
 
   /**
-   * Handles a cluster-level Docker Engine API request. Agents use this method to pass on the reads
-   * of Docker clients, and in place of a typed method that the agent or the server is too old to
-   * support. If the API request fails, the error is returned in the response.
+   * Handles a cluster-level read of the Docker Engine API, which an agent passes on. If the API
+   * request fails, the error is returned in the response.
    */
   "Swarm.Request": defineMethod(
     {
@@ -235,8 +234,8 @@ export const WORKLOAD_METHODS = {
    * Long-polls for routing table updates. Returns when the table's version differs from `seen`
    * (empty on the first call), or after `waitMs`. `busy` lists the draining tasks to which this
    * node still has open connections. `closed` lists the published ports, such as `8080/tcp`, that
-   * are not open on this node, each with a reason. If `partial` is set, the response may contain
-   * only the changed tasks of a service.
+   * are not open on this node, each with a reason. The response may contain only the changed
+   * tasks of a service.
    */
   "Swarm.Traffic": defineMethod(
     RELAY,
@@ -246,7 +245,6 @@ export const WORKLOAD_METHODS = {
       busy: list(stringSchema),
       closed: optional(dictionary(stringSchema)),
       signals: optional(trafficSignalsSchema),
-      refusingUpstreams: optional(list(stringSchema)),
       partial: optional(booleanSchema),
       extended: optional(booleanSchema),
       routeOptions: optional(booleanSchema),

@@ -50,10 +50,10 @@ export interface RouteSummary {
     readonly Port: number | string;
   };
   readonly BackendMissing: boolean;
-  /** Why the backend cannot serve requests. Older servers omit this. */
+  /** Why the backend cannot serve requests. */
   readonly BackendFault?: Explanation;
   readonly Options: RouteOptions;
-  /** `Options.Closed` as a code with parameters. Older servers omit this. */
+  /** `Options.Closed` as a code with parameters. */
   readonly Closure?: Explanation;
   /** Set if another route takes the rule's requests. */
   readonly Conflict?: Explanation;

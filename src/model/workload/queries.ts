@@ -30,17 +30,16 @@ import type { VolumeList } from "./volumes.ts";
 export interface ServiceDetails extends ServiceTaskCounts {
   readonly ID: string;
   readonly Name: string;
-  /** Older servers omit this. */
   readonly Condition?: ServiceCondition;
   readonly Mode: "replicated" | "global" | "replicated-job" | "global-job";
   readonly Owner: ServiceOwner;
-  /** The IDs of the service's applications, the narrowest first. Older servers omit this. */
+  /** The IDs of the service's applications, the narrowest first. */
   readonly Applications?: readonly string[];
   readonly Image: string;
-  /** The image as the user named it. Older servers omit this. */
+  /** The image as the user named it. */
   readonly ImageName?: string;
   readonly Command: readonly string[];
-  /** The names of a task's containers, the main one first. Older servers omit this. */
+  /** The names of a task's containers, the main one first. */
   readonly Containers?: readonly string[];
   readonly Reservations: Resources;
   readonly Limits: Resources;
@@ -49,13 +48,13 @@ export interface ServiceDetails extends ServiceTaskCounts {
   /** The requests that the proxies have counted in the last five minutes, if there were any. */
   readonly Requests?: { readonly Total: number; readonly Failed: number };
   readonly Volumes: readonly ServiceVolume[];
-  /** Present if the service has access to keys. Older servers omit this. */
+  /** Present if the service has access to keys. */
   readonly Keys?: ServiceKeys;
   /** Ordered from newest to oldest. */
   readonly Versions: readonly ServiceVersionSummary[];
   /** Set if the service has been stopped, as by `compose stop`. */
   readonly Suspended?: boolean;
-  /** Present only on request. Older servers omit this. */
+  /** Present only on request. */
   readonly Stored?: VersionedSpec;
 }
 
@@ -97,7 +96,6 @@ export interface ServiceReplicaCount {
   readonly running: number;
   /** The desired number of tasks, or `null` for a job, whose tasks run to completion. */
   readonly desired: number | null;
-  /** Older servers omit the image and the IDs of the applications. */
   readonly image?: string;
   readonly applications?: readonly string[];
 }
@@ -134,16 +132,15 @@ export interface ClusterInventory {
   readonly nodes: readonly {
     readonly id: string;
     readonly hostname: string;
-    /** Older servers do not report this. */
     readonly isDown?: true;
-    /** Set if the state of the node's containers is unknown. Older servers do not report this. */
+    /** Set if the state of the node's containers is unknown. */
     readonly isEngineLost?: true;
   }[];
   /** The names of the networks, without the predefined ones. */
   readonly networks: readonly string[];
-  /** Whether every node can receive images and project files from other nodes. */
+  /** Always true. Without it, the CLI of 0.8.0 sends no images or project files. */
   readonly supportsDeliveries?: boolean;
-  /** The deliveries that services need. Older servers do not report this. */
+  /** The deliveries that services need. */
   readonly deliveries?: readonly DeliveryRedundancy[];
 }
 

@@ -183,10 +183,7 @@ export interface MissingCapability {
   readonly except?: readonly string[];
 }
 
-/**
- * The capabilities that a node lacks. Older agents do not report these, so the scheduler assumes
- * that they can run any task.
- */
+/** The capabilities that a node lacks. */
 export type MissingCapabilities = { readonly [C in NodeCapability]?: MissingCapability };
 
 export interface NodeDescription {
@@ -208,8 +205,8 @@ export interface NodeDescription {
     readonly CertIssuerPublicKey: string;
   };
   /**
-   * The capabilities that the node lacks. This field is absent if the node has all capabilities or
-   * its agent is too old to report them. It is not part of Docker's API.
+   * The capabilities that the node lacks. This field is absent if the node has all capabilities.
+   * It is not part of Docker's API.
    */
   readonly MissingCapabilities?: MissingCapabilities;
   /**
@@ -221,8 +218,8 @@ export interface NodeDescription {
   /** Describes the node's shortage of disk space, if any. It is not part of Docker's API. */
   readonly DiskPressure?: string;
   /**
-   * Indicates which task options the agent supports. Absent for older agents, which support only
-   * the options of Engine API 1.41 and ignore newer ones. This field is not part of Docker's API.
+   * Indicates which task options the agent supports. A stored row may lack it, which counts as 0.
+   * This field is not part of Docker's API.
    */
   readonly FeatureLevel?: number;
   /** True if the agent reports `NodeRow.inventory`. This field is not part of Docker's API. */

@@ -65,7 +65,7 @@ export interface ImageSummary {
   readonly created: string;
 }
 
-/** The actions that a node serves from `ENGINE_ACTION_FEATURE_LEVEL` on. */
+/** The actions that a node serves through its Docker Engine. */
 export type EngineAction =
   | ArchiveAction
   /** Starts a command and does not wait for it. */

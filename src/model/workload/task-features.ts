@@ -1,77 +1,24 @@
 import type { SecretOrConfigRef, TokenFile } from "./container.ts";
-import { listDeliveries } from "./deliveries.ts";
 import { listContainers } from "./instances.ts";
 import type { TaskRow } from "./rows.ts";
-import { awaitsClient } from "./run-state.ts";
-import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
-import { hasExtendedTmpfsOptions } from "./tmpfs-options.ts";
+import type { ContainerSpec, TaskSpec } from "./spec.ts";
 
 /** The `NodeDescription.FeatureLevel` of this version. Increase it with each new task option. */
 export const TASK_FEATURE_LEVEL = 5;
-/** The feature level at which an agent obeys the cluster's network isolation settings. */
-export const ISOLATION_FEATURE_LEVEL = 2;
-/** The feature level at which an agent serves an `EngineAction`. */
-export const ENGINE_ACTION_FEATURE_LEVEL = 2;
-/** The feature level at which an agent exchanges images and project files with other nodes. */
-export const DELIVERY_FEATURE_LEVEL = 3;
-/** The feature level at which an agent writes `TaskVolume.Tokens`. Tasks do not require it. */
-export const TOKEN_FEATURE_LEVEL = 4;
-/** The feature level at which an agent serves the stream action `prefetch`. */
-export const PREFETCH_FEATURE_LEVEL = 5;
-/** The feature level at which an agent serves `TaskSpec.KeyAccess`. */
-const KEY_ACCESS_FEATURE_LEVEL = 5;
 
-const LEVEL_1_TASK_FIELDS = [
-  "Instance",
-  "Domain",
-  "VolumeGroup",
-  "PidMode",
-  "IpcMode",
-  "NetworkMode",
-] as const satisfies readonly (keyof TaskSpec)[];
+type TaskOptions = Pick<TaskRow, "spec" | "ports">;
 
-const LEVEL_1_CONTAINER_FIELDS = [
-  "Limits",
-  "PullPolicy",
-  "Platform",
-  "Expansion",
-  "Ports",
-  "StdinOnce",
-  "RunAsNonRoot",
-  "Privileged",
-  "Devices",
-  "ShmSize",
-  "CpuShares",
-  "CpuSet",
-  "OomScoreAdj",
-] as const satisfies readonly (keyof ContainerSpec)[];
-
-const LEVEL_1_PRIVILEGES = ["NoNewPrivileges", "Seccomp", "AppArmor"] as const;
-
-/** Returns the lowest feature level at which an agent applies all options of a task. */
-export function getRequiredFeatureLevel({ spec, ports }: Pick<TaskRow, "spec" | "ports">): number {
-  if (spec.KeyAccess !== undefined) return KEY_ACCESS_FEATURE_LEVEL;
-  if (listDeliveries(spec).length > 0) return DELIVERY_FEATURE_LEVEL;
-  if (spec.Volumes?.some(({ Nfs }) => Nfs !== undefined)) return 2;
-  if (spec.NetworkOwner !== undefined || spec.IsGateway === true) return 2;
-  const container = spec.ContainerSpec ?? {};
-  if (awaitsClient(container)) return ENGINE_ACTION_FEATURE_LEVEL;
-  if (container.Mounts?.some((mount) => hasExtendedTmpfsOptions(container, mount))) return 2;
-  const usesLevel1 =
-    needsContainerSupervisor(spec) ||
-    LEVEL_1_TASK_FIELDS.some((field) => spec[field] !== undefined) ||
-    LEVEL_1_CONTAINER_FIELDS.some((field) => Boolean(container[field])) ||
-    LEVEL_1_PRIVILEGES.some((field) => Boolean(container.Privileges?.[field])) ||
-    Boolean(container.Healthcheck?.StartInterval) ||
-    container.Mounts?.some(hasLevel1MountOptions) === true ||
-    spec.Resources?.SwapBytes !== undefined ||
-    spec.Resources?.MemorySwappiness !== undefined ||
-    ports.some(({ HostIp, PublishMode }) => Boolean(HostIp) && PublishMode === "host");
-  return usesLevel1 ? 1 : 0;
+interface TaskFeature {
+  readonly level: number;
+  readonly isUsedBy: (task: TaskOptions) => boolean;
 }
 
-function hasLevel1MountOptions({ VolumeOptions, BindOptions }: Mount): boolean {
-  return Boolean(VolumeOptions?.Subpath || BindOptions?.CreateMountpoint);
+/** The task options that an agent of the previous release would ignore, newest first. */
+const TASK_FEATURES: readonly TaskFeature[] = [];
+
+/** Returns the feature level that a task's options need, or 0 if every agent applies them. */
+export function getRequiredFeatureLevel(task: TaskOptions): number {
+  return TASK_FEATURES.find(({ isUsedBy }) => isUsedBy(task))?.level ?? 0;
 }
 
 /**

@@ -106,8 +106,8 @@ export function isAbsentFromNode(row: VolumeRow, { inventory }: NodeRow): boolea
 }
 
 /**
- * Encodes the mount point at which a volume's node has found it. Nodes of 0.7.0 need the first
- * field, and a leader of 0.6.0 accepts only 64 characters, so the node's ID is shortened.
+ * Encodes the mount point at which a volume's node has found it. The format is stored: a word that
+ * readers ignore, the end of the node's ID, and the path.
  */
 export function formatDiskRecord({ binding }: VolumeRow, mountPoint: string): string {
   return `empty:${binding?.nodeId.slice(-8)}:${mountPoint}`;

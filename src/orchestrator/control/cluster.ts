@@ -8,10 +8,8 @@ import {
   encryptsAllOverlays,
   generateSwarmId,
   getAgentCa,
-  ISOLATION_FEATURE_LEVEL,
   isMultiHostNetwork,
   type NodeRole,
-  type NodeRow,
   type SwarmSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -141,7 +139,7 @@ function checkOverlayEncryption({ view }: Transaction, spec: SwarmSpec): void {
           !isTaskTerminal(task) && task.networks.some(({ networkId }) => networkIds.has(networkId)),
       );
   const obstacles = [...view.nodes.entries()].flatMap(([id, node]) => {
-    const reason = explainMissingEncryption(node);
+    const reason = node.description?.MissingCapabilities?.["encrypted-overlay"]?.reason;
     const isAffected = reason !== undefined && node.status.state !== "down" && usesOverlay(id);
     return isAffected ? `${node.agentName} (${reason})` : [];
   });
@@ -149,9 +147,4 @@ function checkOverlayEncryption({ view }: Transaction, spec: SwarmSpec): void {
     throw createPreconditionError(
       `${obstacles.length} of the nodes on overlay networks cannot use ${CAPABILITY_DISPLAY_NAMES["encrypted-overlay"]}: ${obstacles.slice(0, MAX_NAMED_NODES).join(", ")}`,
     );
-}
-
-function explainMissingEncryption({ description }: NodeRow): string | undefined {
-  if ((description?.FeatureLevel ?? 0) < ISOLATION_FEATURE_LEVEL) return "upgrade its agent";
-  return description?.MissingCapabilities?.["encrypted-overlay"]?.reason;
 }

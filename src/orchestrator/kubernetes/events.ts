@@ -17,14 +17,14 @@ type LastingReason =
   | "FailedGetScale" // autoscaler-failing
   | "HostInUse" // route-conflict
   | "HostShared" // None, because both Ingresses are served.
-  | "PortClosed" // port-closed, unless only nodes of an older release are affected
+  | "PortClosed" // port-closed
   | "PortInUse" // port-closed
   | "PortUnavailable" // port-closed, of the node
   | "ProvisioningFailed" // claim-unbound
   | "RouteClosed" // route-closed
   | "RuleShadowed" // route-conflict
   | "SecretNotFound" // certificate-invalid
-  | "TokenUnavailable" // workload-invalid, unless the node runs an older release
+  | "TokenUnavailable" // workload-invalid
   | "Unhealthy" // task-unready
   | "UnknownClass" // route-closed
   | "UnsupportedBackend"; // route-broken

@@ -5,12 +5,7 @@ import {
   ROOT_CA_CONFIG_MAP,
   type Secret,
 } from "../../model/kubernetes/index.ts";
-import {
-  type ClusterRow,
-  listTokenFiles,
-  type TaskRow,
-  TOKEN_FEATURE_LEVEL,
-} from "../../model/workload/index.ts";
+import { type ClusterRow, listTokenFiles, type TaskRow } from "../../model/workload/index.ts";
 import {
   getSigningKey,
   isSecretTokenOf,
@@ -70,19 +65,10 @@ export function syncTokenSecret(pass: ReconcileContext, secret: Secret): void {
 /** Records an event if a pod runs without a token that its volumes declare. */
 export function reportMissingToken(pass: ReconcileContext, pod: Pod, task: TaskRow): void {
   const [file] = listTokenFiles(task.spec);
-  const node = file && pass.getNode(task.nodeId);
-  if (file === undefined || node?.description === undefined) return;
-  const warn = (cause: string): void =>
-    recordWarning(
-      pass,
-      pod,
-      "TokenUnavailable",
-      `The pod has no service account token, because ${cause}`,
-    );
-  if ((node.description.FeatureLevel ?? 0) < TOKEN_FEATURE_LEVEL)
-    warn(`node ${node.agentName} runs an older release; upgrade its agent`);
-  else if (file.Account !== "default" && pass.getSpec("ServiceAccount", file.Account) === undefined)
-    warn(`the ServiceAccount "${file.Account}" does not exist; create it`);
+  if (file === undefined || file.Account === "default" || task.nodeId === "") return;
+  if (pass.getSpec("ServiceAccount", file.Account) !== undefined) return;
+  const message = `The pod has no service account token, because the ServiceAccount "${file.Account}" does not exist; create it`;
+  recordWarning(pass, pod, "TokenUnavailable", message);
 }
 
 /** During a CA rotation, a server may still present a certificate of the previous CA. */

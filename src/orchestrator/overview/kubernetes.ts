@@ -20,12 +20,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { explainEvent } from "../kubernetes/events.ts";
-import {
-  explainUnknownClass,
-  findIngressRoute,
-  HANDED_OVER_ANNOTATION,
-  INHERITED_CLASS_LABEL,
-} from "../kubernetes/network/known-classes.ts";
+import { explainUnknownClass, findIngressRoute } from "../kubernetes/network/known-classes.ts";
 import { findController } from "../kubernetes/objects.ts";
 import { getTaskRevision, getTemplateRevision } from "../kubernetes/workloads/template-revision.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
@@ -63,12 +58,7 @@ function* listIngressProblems(
 ): Generator<Pick<ClusterProblem, "Code" | "Message" | "Reason">, void> {
   const unknownClass = explainUnknownClass(view, ingress);
   if (unknownClass !== undefined) yield { Code: "route-closed", ...toProblemText(unknownClass) };
-  const route = findIngressRoute(view, ingress);
-  if (route === undefined) return;
-  if (INHERITED_CLASS_LABEL in route.spec.Labels) {
-    const text = `Kvorum serves this Ingress as it did before an upgrade, although its class belongs to another controller. Give it the class kvorum, or the annotation ${HANDED_OVER_ANNOTATION}=true`;
-    yield { Code: "route-conflict", ...toProblemText(quote(text)) };
-  }
+  if (findIngressRoute(view, ingress) === undefined) return;
   const { skipped } = readIngressAnnotations(ingress.metadata.annotations);
   if (skipped.length > 0) {
     const text = `Kvorum cannot apply these annotations, so they have no effect: ${skipped.join(", ")}`;

@@ -3,14 +3,12 @@ import {
   type Explanation,
   explain,
   iterateResources,
-  joinExplanations,
   readReason,
   toProblemText,
 } from "../../model/index.ts";
 import {
   getRouteTenant,
   listRouteHosts,
-  needsEnforcement,
   OPERATOR_TENANT,
   type RouteOptions,
   readPasswordFile,
@@ -19,7 +17,6 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import { HostIndex, toLabelRoute } from "../kubernetes/network/host-index.ts";
 import { describeHost, explainRefusedHosts } from "../kubernetes/network/ingress-hosts.ts";
 import type { IndexedRoute } from "../kubernetes/rule-index.ts";
-import { listNodesWithoutRouteOptions } from "../routing/legacy-routes.ts";
 import { RouteBackendChecker } from "./route-backends.ts";
 
 const ROUTE_PROBLEM = { Severity: "warning", Service: "", Node: "" } as const;
@@ -98,7 +95,7 @@ function listConflicts(hosts: HostIndex, route: IndexedRoute): readonly Explanat
   ];
 }
 
-/** Returns why some or all nodes do not serve a rule. */
+/** Returns why the nodes do not serve a rule. */
 export function findClosure(
   view: WorkloadStateView,
   options: RouteOptions = {},
@@ -107,8 +104,5 @@ export function findClosure(
   if (Closed !== undefined) return readReason(Closed, ClosedCode);
   const secret = BasicAuth && view.secrets.get(view.idOf("secrets", BasicAuth.Secret) ?? "");
   const file = BasicAuth && readPasswordFile(BasicAuth, secret?.spec);
-  if (file !== undefined && "error" in file) return file.error;
-  return needsEnforcement(options) && listNodesWithoutRouteOptions(view.nodes).length > 0
-    ? joinExplanations([explain("closed-old-nodes"), explain("upgrade-them")])
-    : undefined;
+  return file !== undefined && "error" in file ? file.error : undefined;
 }

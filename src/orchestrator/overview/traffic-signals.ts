@@ -53,16 +53,10 @@ export class TrafficSignalStore {
     };
   }
 
-  record({
-    nodeId,
-    signals,
-    refusingUpstreams = [],
-  }: Pick<RoutingUpdateRequest, "nodeId" | "signals" | "refusingUpstreams">): void {
+  record({ nodeId, signals }: Pick<RoutingUpdateRequest, "nodeId" | "signals">): void {
     if (this.#openedAt === undefined) return;
-    const refusal = { total: 0, failed: 0, verdict: "degraded", cause: "unreachable" } as const;
-    const requests = refusingUpstreams.map((upstream) => ({ upstream, ...refusal }));
     const isNew = !this.#reports.has(nodeId);
-    this.#reports.set(nodeId, { requests, ...signals, at: this.#context.platform.clock.now() });
+    this.#reports.set(nodeId, { requests: [], ...signals, at: this.#context.platform.clock.now() });
     if (isNew) this.#forgetRemovedNodes();
   }
 

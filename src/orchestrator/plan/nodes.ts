@@ -125,8 +125,7 @@ export class NodePlanner {
     this.#absences.set(node.id, absence);
     if (isAlive && absence.isConfirmed) return undefined;
     absence.isConfirmed ||= !isAlive;
-    // Treat leaving the gossip pool as a planned stop. Older agents do not announce a stop, but
-    // older workers do leave the pool.
+    // Treat leaving the gossip pool as a planned stop.
     absence.isPlanned ||= isStopped || agent?.status === "leaving" || agent?.status === "left";
     const until = absence.since + getAbsenceTimeoutMs(node, absence, view);
     if (until <= now) return undefined;

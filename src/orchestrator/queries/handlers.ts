@@ -10,7 +10,6 @@ import {
   type WorkloadQueryValue,
 } from "../../model/workload/index.ts";
 import { getNodeHostname } from "../control/index.ts";
-import { supportsDeliveries } from "../delivery-broker.ts";
 import { canHaveObjectProblems, ObjectProblems } from "../overview/object-problems.ts";
 import { describeApplication, listApplications } from "./applications/summaries.ts";
 import { listBackupStatuses } from "./backup-status.ts";
@@ -83,7 +82,6 @@ function needsObjectProblems(
 function* listInventory({ view, spareCopies }: QueryContext): Generator<void, ClusterInventory> {
   const nodes: ClusterInventory["nodes"][number][] = [];
   const networks: string[] = [];
-  let hasOldNode = false;
   for (const [id, node] of view.nodes.entries()) {
     const isDown = node.status.state === "down";
     const isEngineLost = node.description?.EngineOutage === "lost";
@@ -93,7 +91,6 @@ function* listInventory({ view, spareCopies }: QueryContext): Generator<void, Cl
       ...(isDown && { isDown }),
       ...(isEngineLost && { isEngineLost }),
     });
-    hasOldNode ||= node.description !== undefined && !supportsDeliveries(node);
     yield;
   }
   for (const [, network] of view.networks.entries()) {
@@ -101,5 +98,5 @@ function* listInventory({ view, spareCopies }: QueryContext): Generator<void, Cl
     yield;
   }
   const deliveries = spareCopies?.describe() ?? [];
-  return { nodes, networks, supportsDeliveries: !hasOldNode, deliveries };
+  return { nodes, networks, supportsDeliveries: true, deliveries };
 }

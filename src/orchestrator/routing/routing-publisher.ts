@@ -20,7 +20,6 @@ import {
   ROUTING_WATCHER_IDLE_TIMEOUT_MS,
 } from "../limits.ts";
 import type { RemovalCheck } from "../stale-nodes.ts";
-import { closeRoutesWithOptions } from "./legacy-routes.ts";
 import { VersionedRoutingTable } from "./routing-table.ts";
 
 /** Time for which a new leader waits for nodes to send their first routing table poll. */
@@ -145,7 +144,6 @@ export class RoutingTablePublisher {
   async changes(request: RoutingUpdateRequest): Promise<RoutingTableUpdate> {
     this.#onPoll?.(request);
     const { nodeId, seen, busy, closed = {}, nodesDigest, waitMs } = request;
-    const { partial = false, extended = false, routeOptions = false } = request;
     const [name, version] = seen.split("/");
     const known = name === this.#epochId ? Number(version) : 0;
     const subscriber = this.#subscribers.get(nodeId) ?? {
@@ -186,8 +184,7 @@ export class RoutingTablePublisher {
     }
     while (this.#update !== undefined) await this.#update;
     const addresses = nodes();
-    const { ingress: full, ...changes } = this.#table.since(known, { partial, extended });
-    const ingress = routeOptions ? full : full && closeRoutesWithOptions(full);
+    const { ingress, ...changes } = this.#table.since(known);
     // Only current members of the cluster receive private keys.
     const isMember = this.#context.view().nodes.get(nodeId) !== undefined;
     return {

@@ -53,12 +53,6 @@ interface Entry {
   service: ServiceRoutingInfo | undefined;
 }
 
-/** The response formats that a node supports. See `RoutingUpdateRequest`. */
-export interface RoutingResponseFormat {
-  readonly partial: boolean;
-  readonly extended: boolean;
-}
-
 /**
  * The versioned routing table of services, endpoints and routes, from which nodes fetch only what
  * changed. It is updated incrementally by diffing views of the store.
@@ -78,7 +72,7 @@ export class VersionedRoutingTable {
    */
   readonly #leaving = new Map<string, number>();
   /** Responses cached by version, since most nodes request the same one. */
-  readonly #responses = new Map<string, Changes>();
+  readonly #responses = new Map<number, Changes>();
   #view: WorkloadStateView | undefined;
   /** ID of the network that endpoints use, or empty if it does not exist. */
   #networkId = "";
@@ -269,18 +263,13 @@ export class VersionedRoutingTable {
   }
 
   /** Returns the changes since a version, or everything for 0. */
-  since(version: number, { partial, extended }: RoutingResponseFormat): Changes {
-    const key = `${version} ${partial} ${extended}`;
-    let response = this.#responses.get(key);
-    if (response === undefined) {
-      const changes = this.#since(version, partial);
-      response = extended ? changes : this.#omitExtensions(changes);
-      this.#responses.set(key, response);
-    }
+  since(version: number): Changes {
+    const response = this.#responses.get(version) ?? this.#listChanges(version);
+    this.#responses.set(version, response);
     return response;
   }
 
-  #since(version: number, partial: boolean): Changes {
+  #listChanges(version: number): Changes {
     const changes = version === 0 ? undefined : this.#history.since(version);
     const restoreIndex = this.#restoreIndex;
     const ingress =
@@ -300,7 +289,7 @@ export class VersionedRoutingTable {
       if (id === INGRESS_ID || id === TASK_PORTS_ID) continue;
       const entry = this.#entries.get(id);
       if (entry === undefined) removed.push(id);
-      else if (tasks === "all" || !partial) services.push(toTrafficService(entry));
+      else if (tasks === "all") services.push(toTrafficService(entry));
       else {
         const [present, gone]: [TaskRoutingInfo[], string[]] = [[], []];
         for (const taskId of tasks) {
@@ -315,25 +304,10 @@ export class VersionedRoutingTable {
       whole: false,
       services,
       removed,
-      ...(partial && { changed }),
+      changed,
       ...(changes.has(INGRESS_ID) && { ingress }),
       ...this.#listTaskPorts(changes.get(TASK_PORTS_ID) ?? []),
     };
-  }
-
-  /**
-   * Removes the entries that an older agent would misinterpret. Such an agent would treat an
-   * endpoint as a service, and would listen on all addresses for a port that is restricted to one
-   * address.
-   */
-  #omitExtensions({ ingress: _ingress, changed, ...changes }: Changes): Changes {
-    const isService = ({ id }: { readonly id: string }): boolean =>
-      this.#entries.get(id)?.head.endpoint === undefined;
-    const services = changes.services.filter(isService).map((service) => ({
-      ...service,
-      ports: service.ports.filter(({ HostIp }) => HostIp === undefined),
-    }));
-    return { ...changes, services, ...(changed && { changed: changed.filter(isService) }) };
   }
 
   *#readService(view: WorkloadStateView, id: string): Generator<void, void> {

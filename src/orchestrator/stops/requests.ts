@@ -9,7 +9,6 @@ import {
   type DeliverySearch,
   getServiceView,
   hasLocalData,
-  PREFETCH_FEATURE_LEVEL,
   parseDeliveredImage,
   type RunStateChange,
   type ServiceRow,
@@ -136,7 +135,6 @@ async function prefetchAll(context: StopContext, tasks: readonly TaskRow[]): Pro
 async function prefetch(context: StopContext, task: TaskRow): Promise<void> {
   const view = context.view();
   const node = view.nodes.get(task.nodeId);
-  if ((node?.description?.FeatureLevel ?? 0) < PREFETCH_FEATURE_LEVEL) return;
   const action = { kind: "prefetch", arriving: toArrivingTask(view, task) } as const;
   try {
     const stream = await context.openStream({ taskId: task.id, action });

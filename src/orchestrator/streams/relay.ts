@@ -99,7 +99,7 @@ export class StreamRelay {
     if (node.isUsed) return client.key;
     throw new KvorumError(
       "timeout",
-      "The task's node did not accept the stream: it is unreachable or runs an older version",
+      "The task's node did not accept the stream: it may be unreachable",
     );
   }
 

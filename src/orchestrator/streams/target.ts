@@ -1,9 +1,7 @@
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { MAX_PORT } from "../../model/index.ts";
 import {
-  ENGINE_ACTION_FEATURE_LEVEL,
   getInstanceName,
-  isEngineAction,
   isReadOnlyAction,
   type StreamRequest,
   type TaskRow,
@@ -64,9 +62,6 @@ export function resolveStreamTarget(
   if (node === undefined) throw new BadRequestError(`Task ${taskId} is on a node that was removed`);
   if (node.status.state === "down")
     throw new KvorumError("conflict", `Task ${taskId} is on node ${node.agentName}, which is down`);
-  const level = node.description?.FeatureLevel ?? 0;
-  if (isEngineAction(action) && level < ENGINE_ACTION_FEATURE_LEVEL)
-    throw new BadRequestError(`Task ${taskId} is on node ${node.agentName}; upgrade its agent`);
   return { nodeId: task.nodeId, needsHostAccess };
 }
 

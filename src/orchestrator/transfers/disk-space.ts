@@ -5,7 +5,7 @@ import { type JobTracker, listJobs } from "./jobs.ts";
 
 /**
  * Returns why a prepared move does not fit on its target, beside the moves in `others` that are
- * already on their way there. Nodes of an earlier release report no sizes, and check while copying.
+ * already on their way there.
  */
 export function explainShortDisk(
   rows: readonly VolumeRow[],

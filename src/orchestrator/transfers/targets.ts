@@ -19,8 +19,8 @@ import type { VolumeGroup } from "./groups.ts";
 export function explainUnavailableNode(node: NodeRow): string | undefined {
   const { status, description } = node;
   if (status.state !== "ready") return "is down";
-  if (description?.ReportsVolumes !== true) return "runs an older version of Kvorum; upgrade it";
-  return description.MissingCapabilities?.containers && "has no working Docker Engine";
+  const hasEngine = description?.ReportsVolumes && !description.MissingCapabilities?.containers;
+  return hasEngine ? undefined : "has no working Docker Engine";
 }
 
 /**

@@ -30,12 +30,6 @@ export function createJwtMethod(
   const keySets = new JwtKeySetCache(clock, web);
   return {
     settingNames: JWT_SETTING_NAMES,
-    findWarning(config) {
-      const { BoundAudiences, OIDCDiscoveryURL } = decodeJwtSettings(config);
-      return BoundAudiences.length === 0 && OIDCDiscoveryURL === ""
-        ? "tokens that have an audience (aud) are rejected until BoundAudiences is set"
-        : undefined;
-    },
     kind: createStructFilterType({
       value: filterField(({ value }: MappedClaims) => value, createMapFilterType(stringFilterType)),
       list: filterField(

@@ -6,8 +6,6 @@ import type { RawAuthMethodConfig } from "./settings.ts";
 /** One type of auth method. `Principal` describes the authenticated caller. */
 export interface AuthMethod<Principal> {
   readonly settingNames: readonly string[];
-  /** Returns a warning if the valid settings reject tokens that an earlier version accepted. */
-  findWarning?(config: RawAuthMethodConfig): string | undefined;
   /**
    * Throws an error with code `internal` if the settings are invalid. If `offline` is set, does not
    * contact the key server.

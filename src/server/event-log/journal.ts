@@ -55,8 +55,7 @@ export class Journal {
   }
 
   record(what: JournalPayload): void {
-    // A `scale` event reserves the preceding ID for its `deployment` form. See `adaptScaleEvent`.
-    this.#last += what.kind === "scale" ? 2 : 1;
+    this.#last += 1;
     const buffer = what.kind === "instance" ? this.#instances : this.#others;
     buffer.push({ id: this.#last, at: this.#wall(), what });
     if (this.#waiters.size > 0) this.#wake();
@@ -132,10 +131,15 @@ function includesKind(kinds: JournalRequest["kinds"], kind: JournalPayload["kind
   return kinds.length === 0 || kinds.includes(kind);
 }
 
-/** Returns the forms of an event that the reader supports. There may be none. */
+/** Returns an event without the details that the reader may not see, or nothing. */
 function adaptToReader(event: JournalEvent, request: JournalRequest): readonly JournalEvent[] {
   const { what } = event;
-  if (what.kind === "scale") return adaptScaleEvent(event, what.service, request);
+  const showsScale = request.workloads === true && includesKind(request.kinds, "scale");
+  if (what.kind === "scale" && !showsScale) {
+    const { id, at } = event;
+    const { service } = what;
+    return [{ id, at, what: { kind: "deployment", service, change: "changed", message: "" } }];
+  }
   if (request.workloads === true) return [event];
   if (what.kind === "deployment" && what.cause !== undefined) {
     // The parameters of the code would reveal the cause.
@@ -143,24 +147,6 @@ function adaptToReader(event: JournalEvent, request: JournalRequest): readonly J
     return [{ ...event, what: { ...visible, cause: "" } }];
   }
   return what.kind === "task" ? [] : [event];
-}
-
-/**
- * Returns a `scale` event, the `deployment` event that earlier versions reported instead, or both.
- * A reader without a filter may predate `scale` events, so it receives both. They share a first ID,
- * which lets a newer reader replace one with the other.
- */
-function adaptScaleEvent(
-  event: JournalEvent,
-  service: string,
-  request: JournalRequest,
-): readonly JournalEvent[] {
-  const { id, at } = event;
-  const what = { kind: "deployment", service, change: "changed", message: "" } as const;
-  const deployment = { id: id - 1, at, what };
-  if (request.workloads !== true || !includesKind(request.kinds, "scale")) return [deployment];
-  if (request.kinds.length > 0 || request.service !== undefined) return [event];
-  return [deployment, { ...event, merged: { count: 1, firstId: deployment.id, firstAt: at } }];
 }
 
 /**

@@ -1,13 +1,7 @@
-import {
-  RecurringTask,
-  requiresBothCronDays,
-  TimeSlicer,
-  WallClockMonitor,
-} from "../../lib/platform/index.ts";
+import { RecurringTask, WallClockMonitor } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { SAFE_TO_REPEAT } from "../../model/index.ts";
-import { getServiceOptions } from "../../model/workload/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { bootstrapConfigEntries } from "../endpoints/config-entries.ts";
 import { abortAbandonedRestore } from "../endpoints/snapshot.ts";
@@ -126,10 +120,6 @@ export function startLeaderTasks(
               start: () => bootstrapConfigEntries(context),
             },
           ]),
-      {
-        name: "upgrade warnings",
-        start: (term) => term.spawn("upgrade warnings", () => logUpgradeWarnings(context)),
-      },
       { name: "replication of access control", start: (term) => replicator.start(term) },
       ...(orchestrator === undefined
         ? []
@@ -191,25 +181,4 @@ function startRemovalTombstoneGc(context: ServerContext, term: Scope): void {
       context.logger.warn("Failed to delete expired catalog removal records", { error }),
   });
   term.use(loop).next(0);
-}
-
-/** Logs each stored object that an earlier version accepted and that now behaves differently. */
-async function logUpgradeWarnings(context: ServerContext): Promise<void> {
-  const { state, logger, logins, platform } = context;
-  const slicer = new TimeSlicer(platform.clock);
-  for (const method of state.acl.list("aclAuthMethods").value) {
-    for (const problem of await logins.findWarnings(method))
-      logger.warn("Check this auth method", { name: method.id, problem });
-    await slicer.next();
-  }
-  for (const { spec } of state.workloads.list("services").value) {
-    const { schedule = "" } = getServiceOptions(spec.Labels);
-    if (requiresBothCronDays(schedule))
-      logger.warn(
-        "This job runs only on days that match both day fields, as in cron. " +
-          "Earlier versions ran it when either matched; for that, write the step as a range",
-        { service: spec.Name, schedule },
-      );
-    await slicer.next();
-  }
 }

@@ -8,8 +8,7 @@ export const ACTIVATION_TABLES = ["clusters", "nodes", "services", "resources"] 
 
 /**
  * Reports whether the cluster uses the orchestrator. Until it does, agents serve only the store and
- * do not register as nodes, so the first node activates all others. Agents of earlier versions
- * always register, which makes an upgraded or mixed cluster active. A restore can bring in services
+ * do not register as nodes, so the first node activates all others. A restore can bring in services
  * and Kubernetes objects without any node.
  */
 export function areWorkloadsActive(view: WorkloadStateView): boolean {

@@ -96,8 +96,6 @@ describe("the encryption of all overlay networks", () => {
     await swarm.run(1_000);
     await report(swarm, "n1", NO_WIREGUARD);
     assert.match(await setEncryption(swarm, "true"), /^400 .*n1 \(No wg\)/);
-    await report(swarm, "n1", { FeatureLevel: 1 });
-    assert.match(await setEncryption(swarm, "true"), /n1 \(upgrade its agent\)/);
     assert.match(await setEncryption(swarm, "yes"), /^400 .*use true or false/);
   });
 
@@ -257,9 +255,7 @@ describe("an engine outage", () => {
     const table = new VersionedRoutingTable();
     const routed = (): readonly string[] => {
       table.applyView(swarm.view);
-      return table
-        .since(0, { partial: false, extended: true })
-        .services.flatMap(({ tasks }) => tasks.map((task) => task.id));
+      return table.since(0).services.flatMap(({ tasks }) => tasks.map((task) => task.id));
     };
     assert.deepEqual(routed(), taskIds);
 
@@ -288,21 +284,5 @@ describe("an engine outage", () => {
     await report(swarm, "n1", { ...ENGINE_DOWN, Engine: { EngineVersion: "" } });
     await swarm.run(1_000);
     assert.deepEqual([swarm.running(id), swarm.tasks(id).length], [["1@n1"], 1]);
-  });
-});
-
-describe("a task with options that older agents do not support", () => {
-  const restricted = { ContainerSpec: { Image: "web", Privileges: { NoNewPrivileges: true } } };
-
-  it("stays pending until a node runs an agent version that supports those options", async () => {
-    await using swarm = await createSwarm(["n1"]);
-    await report(swarm, "n1", { FeatureLevel: 0 });
-    const id = await createService(swarm, restricted);
-    const plainId = await createService(swarm, CONTAINER, { Name: "plain" });
-    await swarm.run(1_000);
-    assert.deepEqual([swarm.running(id), swarm.running(plainId)], [[], ["1@n1"]]);
-    await report(swarm, "n1", { FeatureLevel: 1 });
-    await swarm.run(1_000);
-    assert.deepEqual(swarm.running(id), ["1@n1"]);
   });
 });

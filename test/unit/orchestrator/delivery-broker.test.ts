@@ -25,12 +25,12 @@ function createCluster(
     status: { state: "ready", address: `${id}.test` },
     get description() {
       reads.count++;
-      return { FeatureLevel: id === "old" ? 2 : 3 };
+      return id === "silent" ? undefined : {};
     },
   });
   const task = { serviceName, spec, desiredState: "running", status: { state: "preparing" } };
   const nodes = new CowTree<object>();
-  for (const id of ["a", "b", "c", "old", ...moreReceivers]) nodes.set(id, createNode(id));
+  for (const id of ["a", "b", "c", "silent", ...moreReceivers]) nodes.set(id, createNode(id));
   const view = {
     nodes: nodes.freeze(),
     volumesInTransfer: () => [],

@@ -53,7 +53,7 @@ function editTasks(swarm: FakeSwarm, edit: (task: TaskRow) => TaskRow): void {
 describe("the last backend", () => {
   function listBackends(swarm: FakeSwarm, table = new VersionedRoutingTable()): string[] {
     table.applyView(swarm.view);
-    const { services } = table.since(0, { partial: true, extended: true });
+    const { services } = table.since(0);
     return services.flatMap(({ tasks }) => tasks.map(({ nodeId }) => nodeId));
   }
 

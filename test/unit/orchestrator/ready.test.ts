@@ -3,7 +3,7 @@ import { it } from "node:test";
 import { createEngineAdapter } from "../../../src/api/docker/swarm/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { createOrchestrator } from "../../../src/orchestrator/orchestrator.ts";
-import { callMethod } from "./support/call.ts";
+import { callMethod, sendEngineWrite } from "./support/call.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 it("accepts node reports only after catching up and while still the leader", async () => {
@@ -44,7 +44,8 @@ it("returns a retryable error for requests that arrive before the cluster is boo
     node: "",
     registryAuth: "",
   };
-  await assert.rejects(callMethod(orchestrator, "Swarm.Request", { request: create }), {
+  const sendCreate = () => sendEngineWrite(orchestrator, create, swarm.context.platform.clock);
+  await assert.rejects(sendCreate(), {
     code: "not-leader",
   });
   await assert.rejects(
@@ -54,7 +55,7 @@ it("returns a retryable error for requests that arrive before the cluster is boo
     { code: "not-leader" },
   );
   await started;
-  assert.equal((await callMethod(orchestrator, "Swarm.Request", { request: create })).status, 201);
+  assert.equal((await sendCreate()).status, 201);
 });
 
 it("responds to GET /swarm/routing only after every node has applied the routing table", async () => {

@@ -169,23 +169,19 @@ it("a task's start time is reset only when it reports a new container", async ()
 });
 
 describe("a report of a shutdown that a restore has canceled", () => {
-  for (const [title, restartsRestoredTasks, expected] of [
-    ["is ignored if the agent starts the task again", true, ["running"]],
-    ["leads to a replacement if it comes from an older agent", undefined, ["running", "shutdown"]],
-  ] as const)
-    it(title, async () => {
-      await using swarm = new FakeSwarm();
-      swarm.addCluster();
-      swarm.addNode("n1");
-      swarm.addService("web");
-      await swarm.run(1_000);
-      const { id, status } = swarm.tasks("web")[0] ?? assert.fail();
-      const statuses = [{ taskId: id, status: { ...status, state: "shutdown" as const } }];
-      const report = { nodeId: "n1", restartsRestoredTasks, statuses };
-      const written = new StatusReportBatcher(swarm.context).submit(report);
-      await swarm.run(10_000);
-      await written;
-      const states = swarm.tasks("web").map((task) => task.status.state);
-      assert.deepEqual(states.sort(), expected);
-    });
+  it("is ignored, because the agent starts the task again", async () => {
+    await using swarm = new FakeSwarm();
+    swarm.addCluster();
+    swarm.addNode("n1");
+    swarm.addService("web");
+    await swarm.run(1_000);
+    const { id, status } = swarm.tasks("web")[0] ?? assert.fail();
+    const statuses = [{ taskId: id, status: { ...status, state: "shutdown" as const } }];
+    const report = { nodeId: "n1", statuses };
+    const written = new StatusReportBatcher(swarm.context).submit(report);
+    await swarm.run(10_000);
+    await written;
+    const states = swarm.tasks("web").map((task) => task.status.state);
+    assert.deepEqual(states, ["running"]);
+  });
 });

@@ -3,7 +3,6 @@ import { describe, it } from "node:test";
 import { planOneOff } from "../../../src/api/compose/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import {
-  formatDeliveredImage,
   isReadOnlyAction,
   type RunStateChange,
   type StreamAction,
@@ -35,19 +34,6 @@ function listRunning({ view }: VolumeSwarm): TaskRow[] {
     .filter(({ status }) => status.state === "running")
     .sort((a, b) => a.slot - b.slot);
 }
-
-it("a delivered image waits with a reason beside an agent that cannot receive it", async () => {
-  await using swarm = await VolumeSwarm.create();
-  for (const node of listRows(swarm.view.nodes)) {
-    const description = { ...(node.description ?? assert.fail()), FeatureLevel: 1 };
-    const put = { ...omitStoreMetadata(node), description };
-    swarm.write([{ table: "nodes", seen: undefined, put }]);
-  }
-  const image = formatDeliveredImage("app", { project: "shop", configDigest: "a".repeat(64) });
-  await swarm.deploy("shop_app", { project: "shop", image });
-  await swarm.run(500);
-  assert.match(swarm.pending(), /the agent is too old .* upgrade it/);
-});
 
 it("a project lists the replaced task of a removed node as orphaned", async () => {
   await using swarm = await startSwarm();

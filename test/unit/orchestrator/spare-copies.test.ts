@@ -13,7 +13,7 @@ const IMAGE = formatDeliveredImage("app", { project: "shop", configDigest: "a".r
 function createCluster(nodeIds: string, Name = "shop_app", Constraints: readonly string[] = []) {
   const [nodes, services] = [new CowTree<object>(), new CowTree<object>()];
   const setNode = (id: string, state: string): void => {
-    const description = { FeatureLevel: 3 };
+    const description = {};
     nodes.set(id, { id, spec: { Availability: "active" }, status: { state }, description });
   };
   for (const id of nodeIds) setNode(id, "ready");

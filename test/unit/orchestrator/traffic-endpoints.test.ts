@@ -16,8 +16,6 @@ import { VersionedRoutingTable } from "../../../src/orchestrator/routing/routing
 import { SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-const EXTENDED = { partial: true, extended: true, routeOptions: true };
-
 /**
  * Creates a swarm that runs the services `blue` and `green` in the namespace `shop`. A third
  * service, `other`, has the same labels but is in a different namespace.
@@ -74,7 +72,7 @@ describe("endpoints and routes in the routing table", () => {
     const table = new VersionedRoutingTable();
     const listTasks = (id: string) => {
       table.applyView(swarm.view);
-      return table.since(0, EXTENDED).services.find((one) => one.id === id)?.tasks ?? [];
+      return table.since(0).services.find((one) => one.id === id)?.tasks ?? [];
     };
     const listPorts = () =>
       listTasks("e1")
@@ -97,21 +95,12 @@ describe("endpoints and routes in the routing table", () => {
     assert.deepEqual(listPorts(), []);
   });
 
-  it("are hidden from older agents", async () => {
-    await using swarm = await createSwarm();
-    putEndpoint(swarm);
-    const table = new VersionedRoutingTable();
-    table.applyView(swarm.view);
-    const { services, ingress } = table.since(0, { partial: true, extended: false });
-    assert.deepEqual([services.map(({ id }) => id), ingress], [["blue"], undefined]);
-  });
-
   it("include routes from both route objects and labels, and send private keys only to cluster members", async () => {
     await using swarm = await createSwarm();
     putEndpoint(swarm);
     const publisher = new RoutingTablePublisher(swarm.context);
     const poll = (nodeId: string, seen: string): Promise<RoutingTableUpdate> =>
-      publisher.changes({ nodeId, seen, busy: [], waitMs: 0, ...EXTENDED });
+      publisher.changes({ nodeId, seen, busy: [], waitMs: 0 });
     const { seen } = await poll("n1", "");
     const Backend = { Kind: "endpoint", Name: "web.shop", Port: "www" } as const;
     const Rules = [{ Host: "Shop.test", Path: "/", Match: "prefix", Backend }] as const;
@@ -187,7 +176,7 @@ it("the routing table lists a task's backend ports until the task has ended", as
     const since = state === "starting" ? 0 : table.version;
     changeTask(swarm, "blue", ({ status }) => ({ status: { ...status, state, ports } }));
     table.applyView(swarm.view);
-    const { taskPorts = [], removed } = table.since(since, EXTENDED);
+    const { taskPorts = [], removed } = table.since(since);
     assert.deepEqual(removed, []);
     return taskPorts.map((task) => task.ports);
   };
@@ -211,7 +200,7 @@ it("lists a route's previous port only for outdated tasks, and only under the sa
       TaskTemplate: { ForceUpdate: 1 },
     });
     table.applyView(swarm.view);
-    return table.since(0, EXTENDED).services[0]?.tasks.map((task) => task.previousRoutePorts);
+    return table.since(0).services[0]?.tasks.map((task) => task.previousRoutePorts);
   };
   assert.deepEqual(update(allow), [[{ port: 90, previous: 80 }]]);
   assert.deepEqual(update({}), [undefined]);
@@ -226,6 +215,6 @@ it("announces a restore, and drains the tasks that it has erased", async () => {
   swarm.write([{ table: "tasks", seen: undefined, delete: id }]);
   table.markRestore(7);
   table.applyView(swarm.view);
-  assert.equal(table.since(version, EXTENDED).ingress?.restoreIndex, 7);
+  assert.equal(table.since(version).ingress?.restoreIndex, 7);
   assert(table.retire(id) > version);
 });

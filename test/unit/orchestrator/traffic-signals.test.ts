@@ -93,10 +93,12 @@ describe("the nodes' traffic signals", () => {
   it("name a service with failing requests, under its outage if it has one", async () => {
     await using swarm = await VolumeSwarm.create();
     await swarm.deploy("web", {});
-    const { store, getId, report } = open(swarm);
+    const { store, report } = open(swarm);
     const id = swarm.view.idOf("services", "web") ?? assert.fail();
     const upstream = `${id}:80`;
-    store.record({ nodeId: getId("h1"), refusingUpstreams: [upstream] });
+    report("h1", {
+      requests: [{ upstream, total: 0, failed: 0, verdict: "degraded", cause: "unreachable" }],
+    });
     report("h2", {
       requests: [{ upstream, total: 9, failed: 8, verdict: "failing", cause: "unreachable" }],
     });

@@ -44,7 +44,7 @@ describe("RoutingTablePublisher", () => {
     swarm.setService("web", { Mode: { Replicated: { Replicas: 1 } } });
     await swarm.run(100);
     const next = await waiting;
-    assert.deepEqual([next.whole, slots(next).length], [false, 1]);
+    assert.deepEqual([next.whole, next.changed?.map(({ gone }) => gone.length)], [false, [1]]);
 
     swarm.removeService("web");
     await swarm.run(1_000);
@@ -80,7 +80,7 @@ describe("RoutingTablePublisher", () => {
     ] as const) {
       healthySlot = slot;
       await swarm.run(200);
-      const request = { nodeId: "n1", seen, busy: [], partial: true, waitMs: 0 };
+      const request = { nodeId: "n1", seen, busy: [], waitMs: 0 };
       const changes = await directory.changes(request);
       table.apply(table.expandChanges(changes));
       seen = changes.seen;
@@ -111,11 +111,11 @@ describe("RoutingTablePublisher", () => {
     assert.equal((await waiting).nodes?.addresses?.length, (nodes?.addresses?.length ?? 0) + 1);
   });
 
-  it("sends per-task deltas to agents that support them and whole services to older agents", async () => {
+  it("sends per-task deltas that add up to the whole table", async () => {
     await using swarm = await createPublishedSwarm();
     const directory = new RoutingTablePublisher(swarm.context);
-    const poll = (seen: string, partial?: boolean): Promise<RoutingTableUpdate> =>
-      directory.changes({ nodeId: "n1", seen, busy: [], partial, waitMs: 0 });
+    const poll = (seen: string): Promise<RoutingTableUpdate> =>
+      directory.changes({ nodeId: "n1", seen, busy: [], waitMs: 0 });
     const table = new RoutingTable();
     const inOrder = (services: RoutingTableUpdate["services"]): unknown =>
       services
@@ -143,7 +143,7 @@ describe("RoutingTablePublisher", () => {
     for (const step of steps) {
       step();
       await swarm.run(3_000);
-      const changes = await poll(seen, true);
+      const changes = await poll(seen);
       table.apply(table.expandChanges(changes));
       seen = changes.seen;
       assert.deepEqual(inOrder(table.services), inOrder((await poll("")).services));
@@ -151,14 +151,10 @@ describe("RoutingTablePublisher", () => {
 
     swarm.setService("web", { Mode: { Replicated: { Replicas: 5 } } });
     await swarm.run(3_000);
-    const [partly, fully] = [await poll(seen, true), await poll(seen)];
+    const partly = await poll(seen);
     assert.deepEqual(
       [partly.services, partly.changed?.map(({ tasks, gone }) => [tasks.length, gone.length])],
       [[], [[1, 0]]],
-    );
-    assert.deepEqual(
-      [fully.services.map(({ tasks }) => tasks.length), fully.changed],
-      [[5], undefined],
     );
   });
 

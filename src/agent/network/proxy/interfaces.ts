@@ -123,9 +123,9 @@ export const EMPTY_PROXY_STATE: ProxyState = {
 export interface ProxyStatus {
   /** For each key of a published port, the reason why it is closed, or empty if it is open. */
   readonly ports: Readonly<Record<string, string>>;
-  /** Why each ingress port, such as `80/tcp`, is closed. A proxy of an older release omits it. */
+  /** Why each ingress port, such as `80/tcp`, is closed. */
   readonly ingressErrors?: Readonly<Record<string, string>> | undefined;
-  /** One entry for each upstream and process. A proxy of an older release omits it. */
+  /** One entry for each upstream and process. */
   readonly requests?: readonly RequestSignal[] | undefined;
   /** IDs of the tasks that a client is waiting for. */
   readonly activeTasks: readonly string[];

@@ -361,9 +361,6 @@ export class TrafficRouter implements AsyncDisposable {
           silentPorts: this.#neighborCheck.silent,
           ...port.getSignals?.(),
         },
-        refusingUpstreams: requests
-          .filter(({ verdict, cause }) => verdict === "failing" && cause === "unreachable")
-          .map(({ upstream }) => upstream),
         partial: true,
         extended: true,
         routeOptions: true,

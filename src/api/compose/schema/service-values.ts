@@ -29,13 +29,11 @@ export const extraHostsDecoder: YamlDecoder<readonly string[]> = (value, context
   return listOf(item)(value, context);
 };
 
-/** Reads `PORT[-PORT][/PROTOCOL]`. Earlier releases ignored the key, so other text is no error. */
-export const exposedPortDecoder: YamlDecoder<string> = (value, context) => {
-  const text = stringDecoder(value, context);
+export const exposedPortDecoder = createScalarDecoder((text) => {
   if (parseExposedPorts(text).length === 0)
-    context.diagnostics.warn(value.at, `ignoring ${JSON.stringify(text)}, which is not a port`);
+    throw new Error(`must be PORT[-PORT][/PROTOCOL], not ${JSON.stringify(text)}`);
   return text;
-};
+});
 
 const softAndHard = withRequiredKey(
   "soft",

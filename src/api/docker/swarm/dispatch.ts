@@ -68,19 +68,10 @@ export async function sendSwarmRequest(
   );
 }
 
-/** Creates the leader's handler for forwarded reads, and for any request from an older agent. */
+/** Creates the leader's handler for forwarded reads. */
 export const createEngineAdapter: EngineAdapterFactory =
-  ({ control, ...sources }) =>
-  async (request, checkPrivilege, openChunks) => {
+  (sources) => async (request, openChunks) => {
     try {
-      if (request.method !== "GET") {
-        const { handler, ...route } = findRoute(WRITE_ROUTES, request);
-        return await handler({
-          ...route,
-          control: async (method, fields) =>
-            unwrapControlResult(await control(method, fields, checkPrivilege)),
-        });
-      }
       const { handler, ...route } = findRoute(READ_ROUTES, request);
       return await handler({
         ...route,

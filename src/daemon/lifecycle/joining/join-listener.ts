@@ -244,6 +244,12 @@ async function handleJoinRequest(
   const { agent } = options;
   const body = JSON.parse(await readBody(request)) as Readonly<Record<string, unknown>>;
   const admission = parseAdmission(body);
+  const { certificateRequest } = body;
+  if (typeof certificateRequest !== "string")
+    throw new KvorumError(
+      "bad-request",
+      "The join request has no certificate request; upgrade the joining agent",
+    );
   const { nodeId, role, datacenter, access } = await agent.ownBackend.call("Swarm.Admit", {
     admission,
     options: LOCAL_WRITE,
@@ -256,21 +262,21 @@ async function handleJoinRequest(
     servers: getLiveServerAddresses(lan?.members() ?? []),
     gossipKey: lan?.primaryKey ?? "",
     access,
-    signed: await signJoinCertificate(options, body["certificateRequest"], {
+    signed: await signJoinCertificate(options, certificateRequest, {
       role,
       agentId: admission.agentId,
     }),
   };
 }
 
-/** Signs the joining node's certificate request. Older agents do not send one. */
+/** Signs the joining node's certificate request. */
 async function signJoinCertificate(
   { agent, platform, secured }: JoinListenerOptions,
-  request: unknown,
+  request: string,
   { role, agentId }: Pick<SwarmJoinResponse, "role"> & Pick<NodeAdmissionRequest, "agentId">,
 ): Promise<SwarmJoinResponse["signed"]> {
   const { cluster } = agent.state.workloads.view();
-  if (!secured() || typeof request !== "string" || cluster === undefined) return undefined;
+  if (!secured() || cluster === undefined) return undefined;
   const { datacenter } = agent;
   const fields = buildCertificateIssueRequest({
     agentId,

@@ -4,7 +4,7 @@ import {
   REMOTE_EXEC_EVENT,
   USER_EVENT_PREFIX,
 } from "../../../model/index.ts";
-import { buildControlMethodTable, type EngineRequest } from "../../../model/workload/index.ts";
+import { buildControlMethodTable } from "../../../model/workload/index.ts";
 
 /**
  * The authorization rule that a server applies when a worker calls an RPC method. ACLs also apply.
@@ -138,7 +138,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Swarm.Authorities": open,
   "Swarm.Active": open,
   "Swarm.Restricted": open,
-  "Swarm.Request": ({ request }) => (readsNetworks(request) ? open() : createAdminOnlyRule()),
+  "Swarm.Request": createAdminOnlyRule,
   ...buildControlMethodTable(() => createAdminOnlyRule),
   "Backup.Authorize": createAdminOnlyRule,
   "Backup.Status": createAdminOnlyRule,
@@ -256,13 +256,3 @@ export const PEER_AUTHORIZATION_RULES: {
   "Operator.Verify": createAdminOnlyRule,
   "Operator.AutopilotSetConfig": createAdminOnlyRule,
 };
-
-/**
- * Reports whether the request is an older worker's form of `Network.List` or `Network.Describe`.
- */
-function readsNetworks({ method, path }: EngineRequest): boolean {
-  const [root, collection, name, ...rest] = path.split("/");
-  return (
-    method === "GET" && root === "" && collection === "networks" && name !== "" && rest.length === 0
-  );
-}

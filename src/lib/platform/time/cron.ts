@@ -38,21 +38,7 @@ export function getNextCronTime(
  * both fields to match. Otherwise, a match in either field is enough.
  */
 function hasWildcardDay(expression: string): boolean {
-  return getDayFields(expression).some((field) => field.startsWith("*"));
-}
-
-/**
- * Reports whether a schedule restricts both day fields and needs both to match. Versions up to data
- * format 2 ran it when either matched.
- */
-export function requiresBothCronDays(expression: string): boolean {
-  const isRestricted = (field: string): boolean => !["*", "?", ""].includes(field);
-  return hasWildcardDay(expression) && getDayFields(expression).every(isRestricted);
-}
-
-/** Returns the day-of-month and day-of-week fields. */
-function getDayFields(expression: string): readonly string[] {
   const fields = expression.trim().split(/\s+/);
   const [, , dayOfMonth = "", , dayOfWeek = ""] = fields.length > 5 ? fields.slice(1) : fields;
-  return [dayOfMonth, dayOfWeek];
+  return dayOfMonth.startsWith("*") || dayOfWeek.startsWith("*");
 }

@@ -88,7 +88,7 @@ export interface BackupGrant {
   readonly volume: VolumeRow;
   readonly job: BackupJob;
   readonly clusterId: string;
-  /** Empty if the cluster was never recovered. Leaders before 0.7.0 omit it. */
+  /** Empty if the cluster was never recovered. */
   readonly recoveryEpoch?: string | undefined;
   readonly series: string;
   /**
@@ -98,7 +98,7 @@ export interface BackupGrant {
   readonly notBefore?: number | undefined;
   /** The working tasks that a backup stops, whose images and files the node must have first. */
   readonly arriving?: readonly ArrivingTask[] | undefined;
-  /** The mount points that the volume's services declare. Leaders before 0.8.0 omit them. */
+  /** The mount points that the volume's services declare. */
   readonly requiredMounts?: readonly string[] | undefined;
   /** Where a backup's hook must run, or why it cannot. */
   readonly hook?:
@@ -123,8 +123,6 @@ export interface BackupRenewal {
   readonly isQuiet: boolean;
   /** Set with `listsCompanions`. */
   readonly companions?: readonly BackupCompanion[];
-  /** Always true. Agents before 0.6.0 restore no bind mount and run no hook without it. */
-  readonly supportsRecovery?: boolean;
 }
 
 export interface BackupResult extends Pick<BackupOutcome, "backupId">, CodedOutcome {

@@ -47,13 +47,6 @@ export function getRulePriority(options: RouteOptions | undefined): number {
   return restrictsAccess(options) ? 1 : 0;
 }
 
-/** Reports whether a proxy that knows no options must keep a rule closed. */
-export function needsEnforcement(options: RouteOptions | undefined): boolean {
-  return Object.entries(options ?? {}).some(
-    ([name, value]) => name !== "Protocol" && value !== false,
-  );
-}
-
 /** Parses addresses and CIDRs that are separated by commas or spaces. */
 export function parseSourceRanges(text: string): ParsedLabel<readonly string[]> {
   const value = text.match(/[^\s,]+/g) ?? [""];

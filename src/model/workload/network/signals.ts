@@ -38,7 +38,7 @@ export interface RequestSignal extends RequestCounts {
   readonly verdict: OutcomeVerdict;
   /** True if a request has arrived in the last few seconds. */
   readonly isActive?: boolean | undefined;
-  /** The cause of the latest failure. Servers of 0.7.0 refuse a report with any other value. */
+  /** The cause of the latest failure. Servers of 0.8.0 refuse a report with any other value. */
   readonly cause?: Exclude<RequestFailure, "broken"> | undefined;
   /** True if the `server-error` was a response that broke off. */
   readonly isBroken?: boolean | undefined;
@@ -48,8 +48,7 @@ export interface RequestSignal extends RequestCounts {
 
 /**
  * The recent requests that one proxy sent to one revision of a service. Each total is the sum of a
- * list, because agents of 0.6.0 send a count for each second. Older agents omit the optional
- * fields.
+ * list.
  */
 export interface RevisionRequests {
   /** The `specIndex` of the tasks. */

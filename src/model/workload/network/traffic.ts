@@ -55,9 +55,9 @@ export interface EndpointRoutingInfo {
   readonly isLocalOnly: boolean;
   readonly isSticky: boolean;
   readonly heldPorts?: readonly HeldPort[];
-  /** See `ServiceEndpointSpec.ApiServers`. Older agents ignore it and refuse the connections. */
+  /** See `ServiceEndpointSpec.ApiServers`. */
   readonly apiServers?: readonly string[];
-  /** Published ports that only some clients may use. Older agents ignore them and open nothing. */
+  /** Published ports that only some clients may use. */
   readonly restrictedPorts?: readonly RestrictedPortConfig[];
 }
 
@@ -81,10 +81,7 @@ export interface IngressProxyConfig {
   readonly restoreIndex?: number;
   /** Set by a node that had no routes before, so that its new proxy treats these as a change. */
   readonly isFirst?: boolean;
-  /**
-   * The hosts whose routes redirect to HTTPS by default. Unlike a route option, this does not close
-   * the routes on a node of an older release.
-   */
+  /** The hosts whose routes redirect to HTTPS by default. */
   readonly httpsHosts?: readonly string[];
   /** The pending HTTP-01 challenges, which the proxy answers before it applies any route. */
   readonly challenges?: readonly AcmeChallenge[];
@@ -159,18 +156,10 @@ export interface RoutingUpdateRequest {
   readonly busy: readonly string[];
   /** Maps published ports, such as `8080/tcp`, to the reason why they are not open on the node. */
   readonly closed?: Readonly<Record<string, string>> | undefined;
-  /** Nodes older than 0.5.0 omit this field. */
   readonly signals?: TrafficSignals | undefined;
-  /** The upstreams, as `ID:PORT`, that accept no connections. Older releases know only these. */
-  readonly refusingUpstreams?: readonly string[] | undefined;
-  /**
-   * True if the node supports incremental updates. Otherwise, it receives all of a service's tasks
-   * whenever one changes.
-   */
+  /** Nodes set these three, because a leader of 0.8.0 sends a reduced table without them. */
   readonly partial?: boolean | undefined;
-  /** True if the node supports endpoints, routes and `PortConfig.HostIp`. */
   readonly extended?: boolean | undefined;
-  /** True if the node enforces `IngressRoute.options`. Otherwise, such routes arrive closed. */
   readonly routeOptions?: boolean | undefined;
   /**
    * Digest of the node address list that the caller has cached, or empty if it has none. Setting

@@ -20,7 +20,6 @@ import {
   omitStoreMetadata,
 } from "../../plan/index.ts";
 import { wrapErrorsWithObjectRef } from "../errors.ts";
-import { warnAboutAnonymousVolumes } from "../services/anonymous-volumes.ts";
 import { retainAutoscaledReplicas } from "../services/autoscaling.ts";
 import { resolveNetworks, resolveSecretAndConfigIds } from "../services/dependencies.ts";
 import { withKeyAccess } from "../services/key-access.ts";
@@ -61,8 +60,6 @@ export function applyService(
   if (stored !== undefined && hasSameMode(stored.spec, spec)) {
     // Decode the stored spec before comparing, so that both specs have the same defaults.
     const isUnchanged = deepEqual(serviceSpecSchema(stored.spec, "spec"), spec);
-    if (!isUnchanged && !deepEqual(stored.spec.TaskTemplate, spec.TaskTemplate))
-      warnings.push(...warnAboutAnonymousVolumes(tx, stored));
     // Deploying a renamed service under its old name cancels its removal.
     const { successors, ...kept } = stored;
     const { specIndex } = isUnchanged

@@ -165,7 +165,6 @@ export function renewBackupJob(
   }
   if (request.marksUnusable) putRecovery(tx, requireVolume(tx.view, row.id), { id: job.id });
   return {
-    supportsRecovery: true,
     isQuiet: job.holds === true && listVolumeTasks(view, row).length === 0,
     ...(request.listsCompanions && { companions: describeCompanions(tx, row) }),
   };

@@ -1,6 +1,5 @@
 import {
   ANONYMOUS_VOLUMES_LABEL,
-  getDriverCapability,
   getVolumeLocalName,
   hasComposeStorage,
   listAdoptedVolumes,
@@ -10,7 +9,6 @@ import {
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
-import { getNodeHostname } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 
 /** Returns the volumes that a removed Compose service with the same name had adopted. */
@@ -37,19 +35,4 @@ export function disownOtherRenewals(tx: Transaction, { spec }: ServiceRow): void
   for (const [at, row] of rows.entries())
     if (renewals[at] !== undefined && renewals[at] !== current)
       tx.put("volumes", { ...omitStoreMetadata(row), service: "" });
-}
-
-/** Warns if the replacements of a Compose service's running tasks cannot get their volumes. */
-export function warnAboutAnonymousVolumes(tx: Transaction, service: ServiceRow): readonly string[] {
-  if (!hasComposeStorage(service)) return [];
-  const nodes = tx.view
-    .tasksOfService(service.id)
-    .filter((task) => task.status.state === "running" && getDriverCapability(task) === "containers")
-    .flatMap(({ nodeId }) => tx.view.nodes.get(nodeId) ?? []);
-  const old = nodes.find(({ description }) => description?.ReportsVolumes !== true);
-  const effect = "new tasks do not get the data in anonymous volumes, such as an image's VOLUME";
-  if (old === undefined) return [];
-  return [
-    `${effect}, until the agent on ${getNodeHostname(old)} is upgraded. It deletes that data with the old task; to save it, use docker cp on that node`,
-  ];
 }

@@ -9,13 +9,11 @@ import {
   closeRoute,
   type Labels,
   listRouteHosts,
-  needsEnforcement,
   type RouteRow,
   type RouteRule,
   type RouteSpec,
   restrictsAccess,
 } from "../../../model/workload/index.ts";
-import { listNodesWithoutRouteOptions } from "../../routing/legacy-routes.ts";
 import { buildLoosePathLabels } from "../../routing/loose-paths.ts";
 import { buildCanaryLabels } from "../../routing/route-order.ts";
 import { buildRedirectLabels } from "../../routing/tls-redirects.ts";
@@ -24,11 +22,11 @@ import { qualifyName, toObjectOwner } from "../objects.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import { getRuleKey } from "../rule-index.ts";
 import { TOPICS } from "../topics.ts";
-import { admitIngressClass, hasAddresses } from "./ingress-classes.ts";
+import { admitIngressClass } from "./ingress-classes.ts";
 import { claimHosts } from "./ingress-hosts.ts";
 import { getRedirectOption, inspectBackend, readIngressOptions } from "./ingress-options.ts";
 import { translatePath } from "./ingress-paths.ts";
-import { describeTakenPort, INHERITED_CLASS_LABEL, listIngressPorts } from "./known-classes.ts";
+import { describeTakenPort, listIngressPorts } from "./known-classes.ts";
 import { getEndpointName } from "./services.ts";
 
 /**
@@ -57,8 +55,6 @@ export function reconcileIngress(pass: ReconcileContext): void {
   const [route] = pass.listOwned("routes");
   if (route === undefined || !deepEqual(route.spec, spec)) return;
   const shadowed = reportShadowedRules(pass, ingress, route);
-  // Keep an existing status, so that Kvorum and the class's controller do not overwrite each other.
-  if (INHERITED_CLASS_LABEL in labels && hasAddresses(ingress)) return;
   const isDisplaced = wanted.Rules.length > 0 && shadowed === spec.Rules.length;
   pass.put({
     ...ingress,
@@ -100,13 +96,6 @@ function reportAcmeProblems(pass: ReconcileContext, ingress: Ingress, spec: Rout
 function reportClosedRules(pass: ReconcileContext, ingress: Ingress, { Rules }: RouteSpec): void {
   for (const reason of new Set(Rules.flatMap(({ Options }) => Options?.Closed ?? [])))
     recordWarning(pass, ingress, "RouteClosed", `Requests get status 503: ${reason}`);
-  if (!Rules.some(({ Options }) => Options?.Closed === undefined && needsEnforcement(Options)))
-    return;
-  pass.subscribe(TOPICS.nodeStates);
-  if (listNodesWithoutRouteOptions(pass.view.nodes).length === 0) return;
-  const message =
-    "Requests get status 503 on nodes that run an older release, because they cannot enforce the annotations. Upgrade those nodes";
-  recordWarning(pass, ingress, "RouteClosed", message);
 }
 
 function reportMissingSecrets(pass: ReconcileContext, ingress: Ingress): void {

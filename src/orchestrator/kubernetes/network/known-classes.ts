@@ -11,10 +11,6 @@ export const INGRESS_CONTROLLER = "kvorum.io/ingress";
 /** The classes that Kvorum serves unless an IngressClass gives them to another controller. */
 export const BUILT_IN_CLASSES = ["kvorum", "nginx", "traefik"];
 export const CLASS_ANNOTATION = "kubernetes.io/ingress.class";
-/** Marks a route that is kept for another controller's IngressClass, with the UID of that class. */
-export const INHERITED_CLASS_LABEL = "kvorum.io/inherited-class";
-/** Marks an Ingress that Kvorum has served, and now leaves to the controller of its class. */
-export const HANDED_OVER_ANNOTATION = "kvorum.io/handed-over";
 
 export function findIngressRoute(
   view: WorkloadStateView,
@@ -35,8 +31,7 @@ export function listClassWarnings(view: WorkloadStateView, ingress: Ingress): re
   if (found === undefined)
     return BUILT_IN_CLASSES.includes(name) ? taken : [describeUnknownClass(name).Text];
   const controller = found.spec?.controller;
-  const inheritedUid = findIngressRoute(view, ingress)?.spec.Labels[INHERITED_CLASS_LABEL];
-  if (controller === INGRESS_CONTROLLER || inheritedUid === found.metadata.uid) return taken;
+  if (controller === INGRESS_CONTROLLER) return taken;
   return [
     `Kvorum's proxy does not serve this Ingress, because the IngressClass ${name} belongs to the controller ${controller}`,
   ];

@@ -12,7 +12,6 @@ import {
   SERVICE_OPTION_LABELS,
   type ServiceEndpointSpec,
 } from "../../../model/workload/index.ts";
-import { listNodesWithoutRouteOptions } from "../../routing/legacy-routes.ts";
 import { findHeldPort } from "../../routing/port-holders.ts";
 import { recordWarning } from "../events.ts";
 import { INGRESS_PORTS, MAX_LOAD_BALANCER_ADDRESSES } from "../limits.ts";
@@ -33,7 +32,7 @@ export function* reconcileService(pass: ReconcileContext): Steps {
     return pass.syncRow("endpoints", { ...translateService(pass, service), ApiServers: servers });
   yield* mirrorEndpoints(pass, service);
   if (service === undefined) return pass.syncRow("endpoints", undefined);
-  const { allow, closed } = readServiceAccess(service);
+  const { closed } = readServiceAccess(service);
   const isBalancer = service.spec.type === "LoadBalancer" && closed === undefined;
   const HeldPorts = isBalancer ? yield* claimPorts(pass, service) : [];
   const Backends = yield* listUserBackends(pass, service);
@@ -45,11 +44,8 @@ export function* reconcileService(pass: ReconcileContext): Steps {
   yield* syncEndpointObjects(pass, service);
   if (closed !== undefined)
     recordWarning(pass, service, "PortClosed", `The ports stay closed because of ${closed}`);
-  const outdated = allow === undefined ? [] : reportOutdatedNodes(pass, service);
   if (!isBalancer) return pass.put({ ...service, status: { loadBalancer: {} } });
-  const serving = (yield* listServingAddresses(pass, service)).filter(
-    (ip) => !outdated.includes(ip),
-  );
+  const serving = yield* listServingAddresses(pass, service);
   pass.put({ ...service, status: reportClosedPorts(pass, service, serving) });
 }
 
@@ -97,17 +93,6 @@ function translatePort(
     ...(published.size > 0 && { Published: [...published] }),
     ...(allow && external !== undefined && { Restricted: { Port: external, Allow: allow } }),
   };
-}
-
-/** Returns the addresses of the nodes that cannot enforce source ranges, and records an event. */
-function reportOutdatedNodes(pass: ReconcileContext, service: Service): readonly string[] {
-  pass.subscribe(TOPICS.nodeStates);
-  // Source ranges of ports and route options have the same feature level.
-  const nodeIds = listNodesWithoutRouteOptions(pass.view.nodes);
-  const message =
-    "The ports stay closed on nodes that run an older release, because they cannot enforce source ranges. Upgrade those nodes";
-  if (nodeIds.length > 0) recordWarning(pass, service, "PortClosed", message);
-  return nodeIds.flatMap((nodeId) => pass.getNode(nodeId)?.status.address ?? []);
 }
 
 /** Lists the addresses of the nodes that are asked to open the ports of a load balancer. */

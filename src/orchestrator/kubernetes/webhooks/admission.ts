@@ -176,7 +176,7 @@ export class Admission {
       throw new WebhookCallError("the response is absent or has the wrong uid");
     const flaw = version === "v1" ? findProtocolFlaw(webhook, reply) : undefined;
     if (flaw !== undefined)
-      this.warnings.push(`Kubernetes would refuse the reply of webhook "${webhook.name}": ${flaw}`);
+      throw new WebhookCallError(`received invalid webhook response: ${flaw}`);
     return toObjectOrEmpty(response);
   }
 
@@ -252,14 +252,14 @@ export class Admission {
   }
 }
 
-/** Describes a deviation from the protocol that is tolerated, because earlier releases did so. */
+/** Returns why a reply violates version `v1` of the protocol, if it does. */
 function findProtocolFlaw({ reinvocationPolicy }: Webhook, reply: unknown): string | undefined {
   const { apiVersion, kind, response } = toObjectOrEmpty(reply);
   const { patch, patchType } = toObjectOrEmpty(response);
   if (apiVersion !== "admission.k8s.io/v1" || kind !== "AdmissionReview")
     return "it lacks the apiVersion or kind of the request";
   if (!patch) return undefined;
-  if (reinvocationPolicy === undefined) return "the patch of a validating webhook is not applied";
+  if (reinvocationPolicy === undefined) return "a validating webhook may not return a patch";
   return patchType === "JSONPatch" ? undefined : "its patch lacks the patchType JSONPatch";
 }
 

@@ -4,7 +4,6 @@ import {
   getDriverCapability,
   getRequiredFeatureLevel,
   getTaskView,
-  ISOLATION_FEATURE_LEVEL,
   isEncryptedNetwork,
   isMultiHostNetwork,
   type NetworkRow,
@@ -27,7 +26,7 @@ const OLDER_AGENT = "the agent is too old to apply all options of the task; upgr
 /** What a node needs to enforce network policies. A local bridge is not enough. */
 export const POLICY_REQUIREMENTS: readonly CapabilityRequirement[] = [
   { capability: "overlay" },
-  { capability: "network-policy", level: ISOLATION_FEATURE_LEVEL },
+  { capability: "network-policy" },
 ];
 
 /** The cluster state that the requirements of a task depend on. */
@@ -102,7 +101,7 @@ function networkRequirements(
   if (overlays.length > 0 && nodeLoads.size > 1) requirements.push({ capability: "overlay" });
   if (overlays.some(isEncryptedNetwork)) requirements.push({ capability: "encrypted-overlay" });
   if (overlays.length > 0 && encryptsAllOverlays(view?.cluster?.spec))
-    requirements.push({ capability: "encrypted-overlay", level: ISOLATION_FEATURE_LEVEL });
+    requirements.push({ capability: "encrypted-overlay" });
   if (view?.isSelectedByPolicy(task) === true) requirements.push(...POLICY_REQUIREMENTS);
   return requirements;
 }

@@ -148,7 +148,7 @@ function endTrial(draft: ServiceDraft, result: Explanation): RequestVerdict {
   return "proceed";
 }
 
-/** Appends the counts as a clause of their own, so that older clients recognize the verdict. */
+/** Appends the counts as a clause of their own, so that the verdict keeps its code. */
 function addCounts(verdict: Explanation, comparison: Comparison, hung: number): Explanation {
   const { failed: previousFailed, total: previousTotal } = comparison.baseline;
   const counts = { ...comparison.current, hung, previousFailed, previousTotal };

@@ -5,7 +5,6 @@ import {
   findPart,
   getResource,
   joinExplanations,
-  quote,
   readMessage,
 } from "../../../model/index.ts";
 import {
@@ -53,7 +52,7 @@ export function setUpdateMessage(draft: ServiceDraft, message: Explanation): voi
 
 /**
  * Records whether the new revision currently fails more requests than the old one. The flag is a
- * parameter of the message, because older clients wait only for this message's code and text.
+ * parameter of the message, because clients wait for this message's code and text.
  */
 export function setFailingRequests(draft: ServiceDraft, isFailing: boolean): void {
   const { updateStatus } = draft.service;
@@ -74,10 +73,8 @@ export function completeUpdate(draft: ServiceDraft): void {
   const result = reason ? explain("because", { what, reason }) : what;
   const previous = readMessage(updateStatus);
   const counts = findPart(previous, "request-counts");
-  // Older clients find this reason only by its code, and discard all codes if one is new to them.
-  const evidence = reason && counts ? quote(counts.Text) : counts;
   const warning = findPart(previous, "no-verdict", "rollback-leaves-data");
-  const message = encodeMessage(joinExplanations([result, evidence, warning]));
+  const message = encodeMessage(joinExplanations([result, counts, warning]));
   draft.changeService({
     updateStatus: { ...updateStatus, state, ...message, completedAt: draft.context.now },
   });

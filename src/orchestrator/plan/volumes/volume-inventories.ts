@@ -53,8 +53,8 @@ function listKeys(volume: EngineVolume): readonly string[] {
 }
 
 /**
- * Reports whether a node's silence means that its data is unknown. An older agent never reports,
- * and a node without an engine has no volumes.
+ * Reports whether a node's silence means that its data is unknown. A node without an engine has no
+ * volumes.
  */
 export function willReportVolumes(node: NodeRow): boolean {
   const { description, status } = node;

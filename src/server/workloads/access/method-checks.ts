@@ -59,7 +59,6 @@ export const WORKLOAD_ACL_CHECKS: { readonly [M in WorkloadMethodName]: MethodAc
   "Network.Describe": workloadDiscovery,
   "Network.List": workloadDiscovery,
   "Swarm.Request": {
-    // The orchestrator checks the `host` rule once it has resolved the objects to write.
     authorize: (requester, { request }) =>
       requirePermission(
         isDiscoveryRequest(request)

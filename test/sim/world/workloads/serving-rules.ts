@@ -106,7 +106,7 @@ export class TrafficRule {
       const node = view.nodes.get(task.nodeId);
       return shouldTaskRun(task) && isTaskServing(task) && !!node && !hasLeftCluster(node);
     };
-    for (const entry of this.#table.since(0, { partial: false, extended: true }).services) {
+    for (const entry of this.#table.since(0).services) {
       const own = view.tasksOfService(entry.id);
       if (entry.tasks.length === 0 && own.some(mayWork))
         yield `${entry.name} has lost its last backend`;

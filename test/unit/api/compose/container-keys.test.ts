@@ -25,6 +25,10 @@ describe("keys of a container", () => {
     assert.match(getWarnings(workload), /^[^\n]*ignoring the option bind of \/n$/);
   });
 
+  it("refuses an exposed port that is not a port", async () => {
+    await assert.rejects(readCompose(app('expose: ["80:80"]')), /must be PORT.*not "80:80"/);
+  });
+
   it("neither warns nor changes the task for keys that behave as under docker compose", async () => {
     const workload = await readCompose(
       app(

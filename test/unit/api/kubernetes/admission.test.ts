@@ -155,7 +155,7 @@ describe("admission [slow]", () => {
     assert.equal((await api.send("DELETE", path)).status, 200);
   });
 
-  it("shows a generated name only to validating webhooks, and warns about their patches", async () => {
+  it("shows a generated name only to validating webhooks, and refuses their patches", async () => {
     const names: unknown[] = [];
     const record = hooks.serve((at) => {
       names.push(at("object.metadata.name"));
@@ -164,9 +164,10 @@ describe("admission [slow]", () => {
     for (const path of [MUTATING, VALIDATING])
       await api.create(path, { metadata, webhooks: [buildWebhook(record, ["configmaps"])] });
     const reply = await tryConfigMap({}, { name: undefined, generateName: "a-" });
-    assert.deepEqual(names, [undefined, reply.at("metadata.name")]);
-    assert.equal(reply.at("data.call"), "1");
-    assert.match(reply.warnings, /patch of a validating webhook is not applied/);
+    assert.equal(names[0], undefined);
+    assert.match(String(names[1]), /^a-\w+$/);
+    assert.equal(reply.status, 500);
+    assert.match(String(reply.at("message")), /validating webhook may not return a patch/);
   });
 
   it("refuses a new use of a Secret that the service account does not list", async () => {

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
+import { createEngineAdapter, sendSwarmRequest } from "../../../../src/api/docker/swarm/index.ts";
 import { ResourceClient } from "../../../../src/api/kubernetes/client.ts";
 import { explainNotFound } from "../../../../src/api/kubernetes/foreign-services.ts";
+import { realClock } from "../../../../src/lib/platform/index.ts";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { RpcBackend } from "../../../../src/model/index.ts";
@@ -34,7 +35,7 @@ describe("a Kubernetes workload with the name of another front end's service", (
 
   async function sendToSwarm(method: string, path: string, body?: object): Promise<number> {
     const request = { method, path, body, query: "", version: "1.41", node: "", registryAuth: "" };
-    return (await cluster.leader.backend.call("Swarm.Request", { request, options: WRITE })).status;
+    return (await sendSwarmRequest(cluster.leader.backend, request, WRITE, realClock)).status;
   }
 
   async function createService(Name: string, Labels = {}): Promise<void> {

@@ -148,8 +148,8 @@ describe("a worker in a swarm that limits administrative calls to administrators
     ["describe a network", true, "Network.Describe", { target: "web" }],
     ["describe a service", false, "Service.Describe", { target: "web" }],
     [
-      "inspect a network as an older agent does",
-      true,
+      "forward a read of the Engine API",
+      false,
       "Swarm.Request",
       { request: { method: "GET", path: "/networks/web" } },
     ],

@@ -1,7 +1,15 @@
-import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
+import { createEngineAdapter, sendSwarmRequest } from "../../../../src/api/docker/swarm/index.ts";
+import type { RpcBackend } from "../../../../src/model/index.ts";
 import type { EngineResponse } from "../../../../src/model/workload/index.ts";
-import { CONTROL_METHODS, type ControlRequest } from "../../../../src/model/workload/index.ts";
+import {
+  CONTROL_METHODS,
+  type ControlMethod,
+  type ControlRequest,
+  type EngineRequest,
+  type WorkloadQueryMethod,
+} from "../../../../src/model/workload/index.ts";
 import { handleControlRequest } from "../../../../src/orchestrator/control/index.ts";
+import { handleQuery } from "../../../../src/orchestrator/index.ts";
 import { ServiceTaskCounter } from "../../../../src/orchestrator/queries/task-counts.ts";
 import { FakeSwarm } from "../support/fake-swarm.ts";
 import { summarize } from "../support/views.ts";
@@ -19,25 +27,27 @@ export interface ApiRequestOptions {
 /** The Docker API on top of an in-memory swarm. */
 export class ApiSwarm extends FakeSwarm {
   #portFault = "";
-  readonly #handle = createEngineAdapter({
+  readonly #sources = {
     context: this.context,
     taskCounts: new ServiceTaskCounter(),
     readObjectProblems: async () => summarize(this).objectProblems,
     ports: {
       getPortError: () => this.#portFault,
     },
+  };
+
+  /** Answers an agent's call as the leader does. */
+  async #call(method: string, fields: { readonly request: EngineRequest }): Promise<unknown> {
+    if (method === "Swarm.Request") return createEngineAdapter(this.#sources)(fields.request);
+    if (method === "Network.List")
+      return { value: [...this.view.networks.entries()].map(([, row]) => row) };
+    if (!(method in CONTROL_METHODS))
+      return handleQuery(this.#sources, method as WorkloadQueryMethod, fields as never);
     // Decode each request, as a server does when another agent sends it.
-    control: (method, request, checkHost) => {
-      const options = { datacenter: "", token: "" };
-      const decoded: unknown = CONTROL_METHODS[method].request({ ...request, options }, "request");
-      return handleControlRequest(
-        this.context,
-        method,
-        decoded as ControlRequest<typeof method>,
-        checkHost,
-      );
-    },
-  });
+    const name = method as ControlMethod;
+    const decoded: unknown = CONTROL_METHODS[name].request(fields, "request");
+    return handleControlRequest(this.context, name, decoded as ControlRequest<ControlMethod>);
+  }
 
   /** Sends a request such as `GET /services/web?insertDefaults=true`. */
   async request(
@@ -48,16 +58,11 @@ export class ApiSwarm extends FakeSwarm {
     const [method = "", target = ""] = line.split(/ (.*)/);
     const [path = "", query = ""] = target.split(/\?(.*)/);
     this.#portFault = fault;
-    return await this.#handle({
-      method,
-      path,
-      query,
-      version: "1.41",
-      body,
-      node: "leader",
-      registryAuth: "",
-      ...more,
-    });
+    const defaults = { version: "1.41", node: "leader", registryAuth: "" };
+    const request = { method, path, query, body, ...defaults, ...more };
+    const backend = { call: this.#call.bind(this) } as unknown as RpcBackend;
+    const options = { datacenter: "", token: "" };
+    return await sendSwarmRequest(backend, request, options, this.context.platform.clock);
   }
 
   /** Sends a request and returns the response body. Throws unless it succeeds. */

@@ -3,7 +3,6 @@ import { describe, it } from "node:test";
 import { RouteMatcher } from "../../../../src/agent/network/ingress/route-matcher.ts";
 import {
   getRouteLabels,
-  type IngressRoute,
   readIngressAnnotations,
   toRouteSpec,
 } from "../../../../src/model/workload/index.ts";
@@ -15,8 +14,6 @@ import { listKubernetesProblems } from "../../../../src/orchestrator/overview/ku
 import { listRouteProblems } from "../../../../src/orchestrator/overview/routes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { IngressResolver } from "../../../../src/orchestrator/routing/ingress-resolver.ts";
-import { closeRoutesWithOptions } from "../../../../src/orchestrator/routing/legacy-routes.ts";
-import { RoutingTablePublisher } from "../../../../src/orchestrator/routing/routing-publisher.ts";
 import { buildWorkload, KubeSwarm } from "./support.ts";
 
 const NGINX = "nginx.ingress.kubernetes.io/";
@@ -319,67 +316,18 @@ describe("the class of an Ingress", () => {
     assert.deepEqual(counts, [0, 0, 1, 1]);
   });
 
-  it("keeps the route of an earlier release for another controller, until a handover", async () => {
+  it("withdraws a stored route whose class belongs to another controller", async () => {
     await using swarm = await start();
     await applyIngress(swarm, "a", { "limit-rps": "5" }, { ingressClassName: "nginx" });
     const [[, row = assert.fail()] = []] = swarm.view.routes.entries();
     const unmarked = { ...omitStoreMetadata(row), spec: { ...row.spec, Labels: {} } };
     swarm.write([{ table: "routes", seen: row.modifyIndex, put: unmarked }]);
-    swarm.apply("IngressClass", "nginx", { spec: { controller: "k8s.io/ingress-nginx" } });
-    await swarm.run(1_000);
-    assert.ok(findRoute(swarm, "a")?.backend);
     assert.equal(findRoute(swarm, "a")?.options, undefined);
-    assert.match(
-      listProblems(swarm, listKubernetesProblems).join(),
-      /another controller.*limit-rps/,
-    );
-    const annotations = { "kvorum.io/handed-over": "true" };
-    swarm.apply("Ingress", "a", { spec: swarm.list("Ingress")[0]?.spec }, { annotations });
-    await swarm.run(200);
-    assert.equal(findRoute(swarm, "a"), undefined);
-  });
-
-  it("gets back the route that an upgrade deleted, unless it has moved to its controller", async () => {
-    await using swarm = await start();
-    const spec = { ingressClassName: "nginx" };
-    const setAddresses = (name: string, ingress: readonly { ip: string }[]): void => {
-      const row = swarm.view.resources.get(`Ingress/default/${name}`);
-      assert.ok(row?.object.kind === "Ingress");
-      const put = { id: row.id, object: { ...row.object, status: { loadBalancer: { ingress } } } };
-      swarm.write([{ table: "resources", seen: row.modifyIndex, put }]);
-    };
+    assert.ok(findRoute(swarm, "a")?.backend);
+    assert.match(listProblems(swarm, listKubernetesProblems).join(), /limit-rps/);
     swarm.apply("IngressClass", "nginx", { spec: { controller: "k8s.io/ingress-nginx" } });
-    for (const name of ["old", "taken", "unserved"]) await applyIngress(swarm, name, {}, spec);
-    await applyIngress(swarm, "moved");
-    setAddresses("old", []);
-    setAddresses("taken", [{ ip: "192.0.2.1" }]);
-    swarm.apply("ClusterRole", "cluster-admin", {});
-    swarm.apply("ConfigMap", "kube-root-ca.crt", {}, { namespace: "kube-public" });
-    swarm.restartControllers();
-    for (const name of ["new", "moved"]) await applyIngress(swarm, name, {}, spec);
-    for (const name of ["taken", "new"]) setAddresses(name, []);
     await swarm.run(1_000);
-    assert.deepEqual(
-      resolve(swarm).routes.map(({ host }) => host),
-      ["old.test"],
-    );
-  });
-
-  it("gets an IngressClass if an earlier release has served it", async () => {
-    await using swarm = await start();
-    await applyIngress(swarm, "a");
-    const [[, row] = []] = swarm.view.routes.entries();
-    const ingress = swarm.view.resources.get("Ingress/default/a");
-    assert.ok(row !== undefined && ingress?.object.kind === "Ingress");
-    const object = { ...ingress.object, spec: { ...ingress.object.spec, ingressClassName: "old" } };
-    const unmarked = { ...omitStoreMetadata(row), spec: { ...row.spec, Labels: {} } };
-    swarm.write([
-      { table: "routes", seen: row.modifyIndex, put: unmarked },
-      { table: "resources", seen: ingress.modifyIndex, put: { id: ingress.id, object } },
-    ]);
-    await swarm.run(200);
-    await applyIngress(swarm, "b", {}, { ingressClassName: "old" });
-    assert.ok(findRoute(swarm, "a")?.backend && findRoute(swarm, "b")?.backend);
+    assert.equal(findRoute(swarm, "a"), undefined);
   });
 });
 
@@ -438,50 +386,6 @@ describe("route options", () => {
     assert.deepEqual(
       spec?.Rules.map(({ Path, Options = {} }) => `${Path} ${Object.keys(Options)}`),
       ["/a Allow", "/b Closed,ClosedCode", "/d Closed,ClosedCode"],
-    );
-  });
-
-  it("reach only the nodes that know them, and an older node causes an event", async () => {
-    await using swarm = await start();
-    swarm.addNode("new");
-    const { description } = swarm.view.nodes.get("new") ?? {};
-    assert.ok(description !== undefined);
-    swarm.addNode("old", { description: { ...description, FeatureLevel: 1 } });
-    await applyIngress(swarm, "a", { "denylist-source-range": "::1" });
-    assert.match(listEvents(swarm), /RouteClosed: .*older release/);
-    assert.match(listProblems(swarm).join(), /older release/);
-    const publisher = new RoutingTablePublisher(swarm.context);
-    const request = { nodeId: "old", seen: "", busy: [], waitMs: 0, extended: true };
-    for (const routeOptions of [undefined, true]) {
-      const { ingress } = await publisher.changes({ ...request, routeOptions });
-      assert.deepEqual(
-        ingress?.routes.map(({ backend }) => backend?.port),
-        [routeOptions && 80],
-      );
-    }
-    publisher.close();
-  });
-
-  it("close a route, and broader ones to its backend, on a node of an older release", () => {
-    const route = (host: string, path: string, id: string, options = {}): IngressRoute => ({
-      host,
-      path,
-      match: "prefix",
-      backend: { id, port: 80 },
-      options,
-    });
-    const routes = [
-      route("a.test", "/admin/users", "web", { Allow: ["::1"] }),
-      route("a.test", "/", "web"),
-      route("", "/admin/", "web"),
-      route("b.test", "/", "web", { RedirectToHttps: true }),
-      route("a.test", "/shop", "web", { Protocol: "h2c", RedirectToHttps: false }),
-      route("a.test", "/admin", "other"),
-    ];
-    const closed = closeRoutesWithOptions({ routes, certificates: [] }).routes;
-    assert.deepEqual(
-      closed.map(({ backend }) => backend?.id ?? ""),
-      ["", "", "", "", "web", "other"],
     );
   });
 });

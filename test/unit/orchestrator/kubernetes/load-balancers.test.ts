@@ -32,7 +32,7 @@ async function publish(swarm: KubeSwarm, spec: object): Promise<readonly unknown
   await swarm.run(500);
   const table = new VersionedRoutingTable();
   table.applyView(swarm.view);
-  const [entry] = table.since(0, { partial: true, extended: true }).services;
+  const [entry] = table.since(0).services;
   return [
     entry?.ports.map(({ PublishedPort }) => PublishedPort),
     entry?.endpoint?.restrictedPorts?.map(({ PublishedPort, Allow }) => [PublishedPort, Allow]),
@@ -40,7 +40,7 @@ async function publish(swarm: KubeSwarm, spec: object): Promise<readonly unknown
 }
 
 describe("the restrictions of a Service", () => {
-  it("keep its port out of the list that older nodes open", async () => {
+  it("keep its port out of the list of unrestricted ports", async () => {
     await using swarm = await KubeSwarm.start();
     const ranges = { loadBalancerSourceRanges: RANGES };
     assert.deepEqual(await publish(swarm, {}), [[30_081, 81], undefined]);
@@ -57,18 +57,6 @@ describe("the restrictions of a Service", () => {
     assert.equal(listAddresses(swarm), undefined);
     assert.match(swarm.list("Event")[0]?.message ?? "", /stay closed.*"office"/);
     assert.match(listWarnings(buildService(spec)).join(), /"office".*stay closed/);
-  });
-
-  it("remove a node of an older release from its addresses, with an event", async () => {
-    await using swarm = await KubeSwarm.start();
-    swarm.addNode("new");
-    const { description } = swarm.view.nodes.get("new") ?? {};
-    assert.ok(description !== undefined);
-    swarm.addNode("old", { description: { ...description, FeatureLevel: 1 } });
-    swarm.setMemberStatus("old", "alive", { address: "10.0.0.3:8301" });
-    await publish(swarm, { loadBalancerSourceRanges: RANGES });
-    assert.deepEqual(listAddresses(swarm), ["10.0.0.1"]);
-    assert.match(swarm.list("Event")[0]?.message ?? "", /older release/);
   });
 
   it("are read from annotations as well as from the spec", () => {
@@ -133,7 +121,7 @@ describe("the holder of a port", () => {
     const table = new VersionedRoutingTable();
     table.applyView(view);
     const planner = new PublishedPortPlanner({ logger: context.logger, hosts: [] });
-    planner.update(table.since(0, { partial: true, extended: true }), "n1", [80, 443]);
+    planner.update(table.since(0), "n1", [80, 443]);
     return [...planner.listPorts().values()].map((one) => `${one.serviceName}:${one.port}`);
   }
 

@@ -20,9 +20,12 @@ function listPolicyProblems(swarm: KubeSwarm): readonly string[] {
   );
 }
 
-async function downgradeAgent(swarm: KubeSwarm, nodeId: string): Promise<void> {
+async function disableEnforcement(swarm: KubeSwarm, nodeId: string): Promise<void> {
   const stored = swarm.view.nodes.get(nodeId)?.description ?? assert.fail(`no node ${nodeId}`);
-  const description = { ...stored, FeatureLevel: 1 };
+  const description = {
+    ...stored,
+    MissingCapabilities: { "network-policy": { reason: "No iptables" } },
+  };
   await new StatusReportBatcher(swarm.context).submit({ nodeId, description, statuses: [] });
 }
 
@@ -117,12 +120,12 @@ describe("a NetworkPolicy", () => {
         .list("Pod")
         .map(({ spec }) => spec.nodeName ?? "none")
         .sort();
-    await downgradeAgent(swarm, "n1");
+    await disableEnforcement(swarm, "n1");
     swarm.apply("NetworkPolicy", "deny", DENY_WEB);
     swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 2 }));
     await swarm.run(2_000);
     assert.deepEqual(listNodes(), ["n2", "n2"]);
-    await downgradeAgent(swarm, "n2");
+    await disableEnforcement(swarm, "n2");
     assert.deepEqual(listPolicyProblems(swarm), ["n2"]);
     swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 3 }));
     await swarm.run(2_000);

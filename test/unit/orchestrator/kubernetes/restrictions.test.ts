@@ -33,7 +33,7 @@ const getPod = (swarm: KubeSwarm) => swarm.list("Pod")[0] ?? assert.fail("no pod
 function listBackends({ view }: KubeSwarm): readonly string[] {
   const table = new VersionedRoutingTable();
   table.applyView(view);
-  const { services } = table.since(0, { partial: true, extended: true });
+  const { services } = table.since(0);
   const tasks = services.find(({ name }) => name === "web.default")?.tasks ?? [];
   return tasks.map(({ host, ports }) => `${host}:${ports[0]?.PublishedPort}`);
 }

@@ -25,13 +25,6 @@ async function enableAccounts(swarm: KubeSwarm): Promise<void> {
   await swarm.run(1_000);
 }
 
-function setFeatureLevel(swarm: KubeSwarm, FeatureLevel: number): void {
-  for (const [, node] of swarm.view.nodes.entries()) {
-    const description = node.description && { ...node.description, FeatureLevel };
-    swarm.write([{ table: "nodes", seen: undefined, put: { ...node, description } }]);
-  }
-}
-
 async function deploy(swarm: KubeSwarm, name: string, spec: object = {}): Promise<TaskRow> {
   swarm.apply("Deployment", name, buildWorkload("", { template: buildTemplate("app:1", spec) }));
   await swarm.run(3_000);
@@ -132,12 +125,8 @@ describe("the API inside pods", () => {
         .list("Event")
         .flatMap(({ reason, message }) => (reason === "TokenUnavailable" ? [message] : []))
         .join();
-    setFeatureLevel(swarm, 4);
     const orphan = await deploy(swarm, "orphan", { serviceAccountName: "later" });
     assert.equal(fetchToken(swarm, orphan), "");
     assert.match(listCauses(), /"later" does not exist/);
-    setFeatureLevel(swarm, 3);
-    assert.equal((await deploy(swarm, "web")).status.state, "running");
-    assert.match(listCauses(), /runs an older release/);
   });
 });

@@ -133,7 +133,7 @@ describe("the counts of a verdict [slow]", () => {
     assert.ok(failed === "0" && Number(total) >= 10, site.status.message);
   });
 
-  it("follow a rejection in a form that older clients can read", async () => {
+  it("follow a rejection as a clause of their own", async () => {
     const update = { FailureAction: "rollback" } as const;
     await using site = await RoutedSite.deploy(spoilHalf("failed"), { update });
     while (site.swarm.service("web").updateStatus?.state !== "rollback_started")
@@ -143,7 +143,8 @@ describe("the counts of a verdict [slow]", () => {
     assert.equal(findRequestFailure({ message: verdict })?.Code, "revision-fails");
     assert.equal(await site.finish(), "rollback_completed");
     assert.match(site.status.message, COUNTS);
-    assert.equal(findPart(readMessage(site.status), "request-counts"), undefined);
+    assert.ok(findPart(readMessage(site.status), "request-counts"));
+    assert.equal(findRequestFailure(site.status)?.Code, "revision-fails");
   });
 
   it("include the visitors who came after a rollout had continued without them", async () => {

@@ -1,4 +1,7 @@
-import type { MethodRequest, MethodResponse } from "../../../../src/model/index.ts";
+import { sendSwarmRequest } from "../../../../src/api/docker/swarm/index.ts";
+import type { Clock } from "../../../../src/lib/platform/index.ts";
+import type { MethodRequest, MethodResponse, RpcBackend } from "../../../../src/model/index.ts";
+import type { EngineRequest, EngineResponse } from "../../../../src/model/workload/index.ts";
 import { AclEnforcer } from "../../../../src/server/access/access.ts";
 import { ACL_DISABLED_SETTINGS } from "../../../../src/server/access/tokens.ts";
 import type { OrchestratorMethod, OrchestratorService } from "../../../../src/server/index.ts";
@@ -19,4 +22,16 @@ export function callMethod<M extends OrchestratorMethod>(
 ): Promise<MethodResponse<M>> {
   const request = { ...fields, options: { datacenter: "", token: "" } };
   return orchestrator.handle(method, request as never, { access });
+}
+
+/** Sends a write of the Engine API to the orchestrator as an agent does. */
+export function sendEngineWrite(
+  orchestrator: OrchestratorService,
+  request: EngineRequest,
+  clock: Clock,
+): Promise<EngineResponse> {
+  const call = (method: OrchestratorMethod, fields: never) =>
+    callMethod(orchestrator, method, fields);
+  const backend = { call } as unknown as RpcBackend;
+  return sendSwarmRequest(backend, request, { datacenter: "", token: "" }, clock);
 }

@@ -84,6 +84,9 @@ export class FakeNode {
   }
 
   #advance(task: TaskRow, now: number, wall: number): TaskStatus | undefined {
+    // Like an agent, start a task again if a restore has canceled the request to stop it.
+    const isRestored = this.#containers.get(task.id)?.state === "shutdown" && shouldTaskRun(task);
+    if (isRestored) this.#containers.delete(task.id);
     const container = this.#containers.get(task.id) ?? { state: task.status.state, since: now };
     this.#containers.set(task.id, container);
     const next = this.#next(task, container, now);

@@ -13,7 +13,7 @@ import {
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../../../../src/server/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
-import { callMethod } from "./call.ts";
+import { callMethod, sendEngineWrite } from "./call.ts";
 import { FakeSwarm } from "./fake-swarm.ts";
 
 /**
@@ -84,9 +84,10 @@ export class MeteredSwarm implements AsyncDisposable {
   request(line: string, body?: unknown): Promise<EngineResponse> {
     const [method = "", path = "", query = ""] = line.split(/[ ?]/);
     const defaults = { version: "1.52", node: "n1", registryAuth: "" };
-    return callMethod(this.leader, "Swarm.Request", {
-      request: { method, path, query, body, ...defaults },
-    });
+    const request = { method, path, query, body, ...defaults };
+    return method === "GET"
+      ? callMethod(this.leader, "Swarm.Request", { request })
+      : sendEngineWrite(this.leader, request, this.swarm.clock);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -102,7 +103,7 @@ export class MeteredSwarm implements AsyncDisposable {
   }
 
   async #pollRouting(leader: OrchestratorService, term: Scope): Promise<void> {
-    const request = { nodeId: "n1", busy: [], partial: true, extended: true, waitMs: 60_000 };
+    const request = { nodeId: "n1", busy: [], waitMs: 60_000 };
     try {
       for (let seen = ""; ; )
         ({ seen } = await callMethod(leader, "Swarm.Traffic", { ...request, seen }));

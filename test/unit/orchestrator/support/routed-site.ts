@@ -148,7 +148,7 @@ export class RoutedSite implements AsyncDisposable {
 
   #step(): void {
     this.#table.applyView(this.swarm.view);
-    this.#routing = this.#table.since(0, { partial: false, extended: true }).services[0];
+    this.#routing = this.#table.since(0).services[0];
     const backends = (this.#routing?.tasks ?? []).map(({ id, host, revision = 0 }) => {
       return { taskId: id, host, port: 80, isLocal: false, revision };
     });

@@ -401,7 +401,10 @@ describe("a move [slow]", () => {
     const description = { ...node.description, ReportsVolumes: false };
     const put = { ...omitStoreMetadata(node), description };
     world.swarm.write([{ table: "nodes", seen: undefined, put }]);
-    await assert.rejects(world.transfers.start(MOVE, SAFE_TO_REPEAT), /n2 runs an older version/);
+    await assert.rejects(
+      world.transfers.start(MOVE, SAFE_TO_REPEAT),
+      /n2 has no working Docker Engine/,
+    );
   });
 
   it("is refused for the volume of a global service that has no task on the node", async () => {

@@ -9,7 +9,6 @@ import { getNestedField } from "../../../../src/model/kubernetes/schema/index.ts
 import {
   CONTROL_METHODS,
   type ControlMethod,
-  getRequiredFeatureLevel,
   type Labels,
   parseKeyAccess,
   type TaskRow,
@@ -237,9 +236,5 @@ describe("a task with access to keys", () => {
   it("runs no hook that only a volume names", () => {
     const view = buildView("running", "running", "ready");
     assert.match(findHookRefusal(view, TASK, "kvorum.backup.hook", "env") ?? "", /access to keys/);
-  });
-
-  it("is not placed on an older agent", () => {
-    assert.equal(getRequiredFeatureLevel(TASK), 5);
   });
 });

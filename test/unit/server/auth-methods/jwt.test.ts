@@ -49,28 +49,17 @@ async function serve(t: TestContext, listener: RequestListener) {
 }
 
 describe("a JWT method that an earlier version stored", () => {
-  const { login, clock } = setUp();
-  const findWarnings = (config: object) =>
-    createAuthMethods(clock).findWarnings({ type: "jwt", config: { ...STATIC, ...config } });
+  const { login } = setUp();
 
-  it("ignores an unknown setting, with a warning", async () => {
+  it("ignores an unknown setting", async () => {
     const config = { BoundAudiences: ["a"], VerboseOIDCLogging: true, AllowedRedirectURIs: [] };
     await login({ ...STATIC, ...config }, sign({ aud: "a" }));
-    assert.deepEqual(await findWarnings(config), [
-      "unknown settings have no effect: VerboseOIDCLogging, AllowedRedirectURIs",
-    ]);
   });
 
   for (const name of ["BoundAudience", "bound_claims", "Issuer", "RequiredGroups"])
     it(`rejects logins if the unknown setting ${name} resembles a restriction`, async () => {
       await assert.rejects(login({ ...STATIC, [name]: "a" }, sign()), /invalid keys/);
-      assert.match(String(await findWarnings({ [name]: "a" })), /^every login fails/);
     });
-
-  it("gets a warning only if it has no bound audience", async () => {
-    assert.match(String(await findWarnings({})), /until BoundAudiences is set/);
-    assert.deepEqual(await findWarnings({ BoundAudiences: ["a"] }), []);
-  });
 });
 
 describe("JWT claims", () => {

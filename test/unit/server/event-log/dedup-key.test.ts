@@ -81,11 +81,8 @@ describe("journal events about workloads", () => {
     assert.deepEqual(list({ service: "WEB" }), [SCALED, failure("a")]);
   });
 
-  it("report scaling also as a deployment, which the scale event replaces, if there is no filter", () => {
-    const [, deployment, scale] = read(journal);
-    assert.deepEqual([deployment?.what, scale?.what], [changed, SCALED]);
-    assert.equal(scale?.merged?.firstId, deployment?.id);
-    assert.deepEqual(list({ after: deployment?.id ?? 0 }), [SCALED, failure("a")]);
+  it("report scaling once", () => {
+    assert.deepEqual(list({}), [paused, SCALED, failure("a")]);
     assert.deepEqual(list({ limit: 2 }), [SCALED, failure("a")]);
     assert.deepEqual(list({ kinds: ["deployment", "scale"] }), [paused, SCALED]);
   });

@@ -85,12 +85,11 @@ describe("a large list of workloads, read through a follower [slow]", () => {
           context,
           ports,
           taskCounts,
-          control: () => assert.fail("the test only reads"),
         });
         const handle: typeof leader.handle = (method, fields, call) => {
           if (method !== "Swarm.Request") return leader.handle(method, fields, call);
           const { request } = fields as MethodRequest<"Swarm.Request">;
-          return serve(request, undefined, call.openChunks) as never;
+          return serve(request, call.openChunks) as never;
         };
         return { ...leader, handle, start: async () => undefined };
       },

@@ -34,8 +34,8 @@ const UPDATE: UpdateConfig = {
 const FILTERS = ["id", "label", "mode", "name", "runtime"];
 
 /**
- * Handles `GET /services`. Older agents set the Kvorum-specific parameter `brief=1`, which reduces
- * each service to its name and task counts. `condition=1` adds the state that Kvorum shows.
+ * Handles `GET /services`. The Kvorum-specific parameter `brief=1` reduces each service to its
+ * name and task counts. `condition=1` adds the state that Kvorum shows.
  */
 export const listServices: SwarmReadHandler = async (call) => {
   const { view, request, context, taskCounts } = call;

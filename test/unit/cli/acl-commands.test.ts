@@ -251,3 +251,18 @@ describe("an ACL command with an option that would have no effect [slow]", () =>
   ] as const)
     it(`refuses "${line}"`, () => assertRefused(line, message));
 });
+
+describe("an ACL command that deletes", () => {
+  useAclAgent();
+
+  it("fails for an object that does not exist, or for a token's secret", async () => {
+    const { SecretID } = await json("PUT acl/token", { Description: "leaked" });
+    for (const name of (await loadAclCommands()).keys()) {
+      if (!name.endsWith(" delete")) continue;
+      const selector = name.includes("auth-method") ? "-name" : "-id";
+      const { code, err } = await run(...name.split(" "), selector, SecretID);
+      assert.equal(code, 1, name);
+      assert.match(err, /Nothing was deleted/);
+    }
+  });
+});

@@ -34,6 +34,9 @@ export const ACL_API_FLAGS: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FL
 /** A write goes to the leader, and an update must not write back what a stale read returned. */
 export const READ_ONLY_FLAGS: readonly string[] = ["stale"];
 
+const ACCESSOR_HINT =
+  " (-id takes the AccessorID, which `acl token read -self` shows for a secret)";
+
 /** Describes a type of ACL resource for the generic list, read and delete commands. */
 export interface AclResourceKind {
   /** Subcommand name, such as `policy` in `acl policy`. */
@@ -177,6 +180,11 @@ export function createAclDeleteCommand(kind: AclResourceKind): Command {
       const error = validateSelector(kind, flags) ?? findConflictingFlags(flags, SELECTORS);
       if (error !== undefined) return failCommand(terminal, error);
       const { key, path } = await findResource(client, kind, flags);
+      // The API reports success for an unknown ID, and a mistyped revocation must not look done.
+      const hint = kind.key === "AccessorID" ? ACCESSOR_HINT : "";
+      await client
+        .ask("GET", path)
+        .catch(failAs(`Nothing was deleted${hint}. Error reading the ${kind.name}`));
       await client.ask("DELETE", path);
       terminal.print(`${capitalize(kind.name)} "${key}" deleted successfully`);
       return 0;

@@ -8,7 +8,7 @@ import {
   type TlsPeer,
 } from "../../lib/platform/index.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KEY_MISMATCH_DETAIL, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { MethodName, StreamingRpcMethods } from "../../model/index.ts";
 import { unpackRaftMessage } from "./compact/raft.ts";
@@ -466,7 +466,10 @@ export class RpcConnection {
     this.#serving.close(reason);
     const failure =
       this.#securing && this.#usesKey && error !== undefined
-        ? new KvorumError("unavailable", `${error.message}. ${KEY_ADVICE}`, { cause: error })
+        ? new KvorumError("unavailable", `${error.message}. ${KEY_ADVICE}`, {
+            cause: error,
+            detail: KEY_MISMATCH_DETAIL,
+          })
         : error;
     if (this.#securing && this.dialed === undefined && failure !== undefined)
       this.#host.insecure(this.remote, failure.message);

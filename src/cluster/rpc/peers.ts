@@ -1,5 +1,5 @@
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, KEY_MISMATCH_DETAIL, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { AddressBook } from "./address-book.ts";
 import type { RpcConnection } from "./connection.ts";
@@ -104,6 +104,7 @@ class Peer {
   #attempt = 0;
   #lastError: string | undefined;
   #hasDiskFailed = false;
+  #hasOtherKey = false;
   #closed = false;
 
   constructor(id: NodeId, host: PeerDependencies) {
@@ -123,6 +124,11 @@ class Peer {
   get lastError(): string | undefined {
     if (this.#lastError === undefined || !this.#hasDiskFailed) return this.#lastError;
     return `it stopped because its disk failed or was full (${this.#lastError})`;
+  }
+
+  /** Whether the last dial failed because the two servers have different gossip keys. */
+  get hasOtherKey(): boolean {
+    return this.#lastError !== undefined && this.#hasOtherKey;
   }
 
   attach(link: RpcConnection): void {
@@ -205,6 +211,7 @@ class Peer {
       },
       (error: unknown) => {
         this.#dialing = false;
+        this.#hasOtherKey = error instanceof KvorumError && error.detail === KEY_MISMATCH_DETAIL;
         this.#failed(getErrorMessage(error));
       },
     );

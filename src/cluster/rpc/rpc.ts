@@ -263,6 +263,11 @@ export class RpcTransport implements AsyncDisposable {
     return this.#peers.find(id)?.lastError;
   }
 
+  /** Reports whether a server runs, but has another gossip key. */
+  hasOtherKey(id: NodeId): boolean {
+    return this.#peers.find(id)?.hasOtherKey === true;
+  }
+
   measureLink(id: NodeId): LinkQuality | undefined {
     return this.#peers.find(id)?.link?.measureLink();
   }

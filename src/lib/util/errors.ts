@@ -88,6 +88,8 @@ export const SERVER_STARTING_DETAIL = "server-starting";
 export const UNKNOWN_INDEX_DETAIL = "unknown-index";
 /** The detail of an `unavailable` error for an ACL token that may or may not exist. */
 export const UNCHECKED_TOKEN_DETAIL = "unchecked-token";
+/** The detail of an `unavailable` error for a peer that runs, but has another gossip key. */
+export const KEY_MISMATCH_DETAIL = "key-mismatch";
 
 /** No leader is known. The message matches Consul's. */
 export class NoLeaderError extends KvorumError {

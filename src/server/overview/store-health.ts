@@ -209,11 +209,12 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
     const error = context.rpc.getDialError(id)?.replaceAll(name, () => label);
     return error === undefined ? [] : quote(`${label}: ${error}`);
   });
-  // Servers that are refused for their version are not lost, and may have a leader of their own.
+  // Servers that are refused for their version or key are not lost, and may have a leader of their own.
   const { servers } = context.raft.status().configuration;
   const mayBeLost =
     listVoterIds(context).length > 1 &&
-    context.rpc.outdatedServers.findAdvice(servers) === undefined;
+    context.rpc.outdatedServers.findAdvice(servers) === undefined &&
+    !servers.some(({ id }) => context.rpc.hasOtherKey(id));
   const haveAllResponded = evidence.survey?.every(({ stats }) => stats !== undefined) === true;
   const reconnect = mayBeLost && haveAllResponded ? [] : [explain("fix-no-leader")];
   const { rpc } = context;

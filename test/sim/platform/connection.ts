@@ -153,8 +153,10 @@ export class SimConnection implements Connection {
       this.#onServerHello = undefined;
       const other = this.#peer === undefined ? undefined : this.#peer.#tls;
       const peer = other && identifyPeer(own, other, first === undefined);
-      if (peer === undefined) this.#close(new Error("TLS handshake failed"));
-      else if (!this.#closed) onSecure(peer);
+      if (peer === undefined) {
+        this.#close(new Error("TLS handshake failed"));
+        this.#peer?.lost();
+      } else if (!this.#closed) onSecure(peer);
     };
     this.write(Buffer.concat([TLS_HELLO, Buffer.from(serverName)]));
     if (first === undefined) this.#onServerHello = finish;

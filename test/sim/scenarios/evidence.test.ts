@@ -178,6 +178,7 @@ describe("the evidence in the status [slow]", () => {
         const problem: string =
           server === outdated ? "no-leader" : `server-unhealthy ${outdated.name}`;
         assert.deepEqual(listProblems(overview), [problem]);
+        assert.doesNotMatch(JSON.stringify(overview.Problems), /kvorum recover/);
         assert.ok(overview.Nodes.every(({ Condition }) => Condition !== "down"));
         const texts = overview.RepeatedWarnings?.map(({ Text }) => Text).join("\n") ?? "";
         assert.match(texts, /from=[\d.:]+ \(s\d\) .*could decrypt/);

@@ -25,6 +25,8 @@ import {
 
 const REMEDIES =
   "Give all agents a gossip key (encrypt, from `kvorum keygen`) or certificates, or name the networks that you trust in serf_lan_allowed_cidrs";
+const FIRST_STEP =
+  "A running cluster adds a key in three steps, which the manual describes under Gossip keys";
 const KEY_REQUIRED = "The gossip key is required here (encrypt, encrypt_verify_outgoing)";
 
 export type PeerAdmissionConfig = PeerNetworkConfig & Pick<RuntimeConfig, "access">;
@@ -75,7 +77,7 @@ export class PeerAdmission implements RpcAdmission {
     if (!this.#mustProtectAcls || !this.#admitsStrangers) return;
     throw new KvorumError(
       "config",
-      `ACLs deny by default, but any machine could join this cluster as a server and read every key and token. ${REMEDIES}`,
+      `ACLs deny by default, but any machine could join this cluster as a server and read every key and token. ${REMEDIES}. ${FIRST_STEP}`,
     );
   }
 
@@ -84,7 +86,7 @@ export class PeerAdmission implements RpcAdmission {
     if (!this.#admitsStrangers) return;
     throw new KvorumError(
       "permission-denied",
-      `This agent starts no workloads, because any machine can join its cluster and could then run programs on it. ${REMEDIES}`,
+      `This agent starts no workloads, because any machine can join its cluster and could then run programs on it. ${REMEDIES}. ${FIRST_STEP}`,
     );
   }
 

@@ -41,7 +41,7 @@ export const raftSalvageCommand: Command = {
       skipsGaps: flags.bool("skip-gaps"),
     });
     const masters = keyFile === "" ? [] : await readMasterKeys(platform.files, keyFile);
-    await saveStateFile(platform, path, report, chooseFileKey(flags, masters));
+    await saveStateFile(platform, path, report, chooseFileKey(flags, masters, terminal));
     for (const line of formatReport(report, path)) terminal.print(escapeControlCharacters(line));
     return isComplete(report) ? 0 : 2;
   }),

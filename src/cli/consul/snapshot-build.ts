@@ -40,7 +40,7 @@ export const snapshotBuildCommand: Command = {
       epoch: flags.string("epoch").toLowerCase(),
       at: parsePoint(flags.string("at")),
     });
-    await saveStateFile(platform, path, built, chooseFileKey(flags, masters));
+    await saveStateFile(platform, path, built, chooseFileKey(flags, masters, terminal));
     const { state, warnings, basePath, timeMs, hasPassedPoint } = built;
     const lines = [
       ...warnings,

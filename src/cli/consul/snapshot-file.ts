@@ -25,14 +25,20 @@ export const RESTORE_ACLS_FLAG: FlagSpec = {
 };
 
 export const ENCRYPTED_FILE_NOTE =
-  "The file is encrypted with the store's key. A cluster without that key needs -key-file to restore it";
+  "The file is encrypted with the store's key. A cluster without that key needs -key-file to restore it. For plain text, add -plain";
 
-/** Returns the key for a snapshot that a command builds from data that `masters` decrypt. */
+/**
+ * Returns the key for a snapshot that a command builds from data that `masters` decrypt, and tells
+ * the user if there is one.
+ */
 export function chooseFileKey(
   flags: FlagSet,
   masters: readonly MasterKey[],
+  terminal: Pick<Terminal, "error">,
 ): MasterKey | undefined {
-  return flags.bool("plain") ? undefined : masters[0];
+  const master = flags.bool("plain") ? undefined : masters[0];
+  if (master !== undefined) terminal.error(ENCRYPTED_FILE_NOTE);
+  return master;
 }
 
 /** Reads a snapshot archive from its beginning, decrypting it if necessary. */

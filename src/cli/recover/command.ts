@@ -186,7 +186,7 @@ async function saveSnapshot(
   const { trace } = plan;
   const state = await trace.build();
   const path = flags.string("out");
-  const master = chooseFileKey(flags, options.access.masters);
+  const master = chooseFileKey(flags, options.access.masters, { error: reporter.print });
   await saveStateFile(options.access, path, { ...trace, state }, master);
   reporter.print(
     ...survey.unseen.map(({ name, reason }) => `Could not examine ${name}: ${reason}`),

@@ -13,4 +13,20 @@ export interface ExpectedFailure {
   readonly remedy?: string;
 }
 
-export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [];
+export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
+  {
+    page: "docs/guides/store-recovery.md",
+    section: "Start an isolated server",
+    command: "sudo ip netns exec drill kvorum kv get",
+    upgradeStep: "The CLI encrypts the snapshots of an encrypted store",
+    remedy: [
+      "```console retry",
+      "$ rm drill.snap",
+      "$ kvorum snapshot build -key-file=disk.key -plain -out=drill.snap s3://backups/kvorum",
+      "…",
+      "$ sudo ip netns exec drill kvorum kv get app/owner",
+      "platform-team",
+      "```",
+    ].join("\n"),
+  },
+];

@@ -167,7 +167,7 @@ export class SnapshotEndpoint {
   /**
    * Verifies the whole archive, then replicates it through the log in chunks. Each server assembles
    * the new state separately and swaps it in at the same index, so the restore is atomic even if a
-   * server fails. Concurrent writes are overwritten. The cluster keeps its membership (see
+   * server fails. Clients' writes wait meanwhile. The cluster keeps its membership (see
    * `state/restore/rules.ts`). Resolves when a quorum has the new state and the leader loops
    * have restarted. A cancellation takes effect until the replication starts.
    */
@@ -226,9 +226,6 @@ export class SnapshotEndpoint {
     });
     const keep = { tokenId, ...chooseKeptAccess(this.#context, origin, restoresAcls) };
     const notes = keep.acls === "current" && access.settings.enabled ? [KEPT_ACLS_NOTE] : [];
-    // A later snapshot would also contain the staged chunks.
-    const savedNote = savesState ? await this.#saveReplacedState() : undefined;
-    if (savedNote !== undefined) notes.push(savedNote);
     const converter = await createConverter(archive.header);
     logger.warn("Restoring a snapshot", {
       id: archive.header.id,
@@ -239,7 +236,13 @@ export class SnapshotEndpoint {
     const limit = quota.memory.getStatus();
     const { services, volumes } = this.#context.state.workloads.view();
     const chunks = converter?.convert(archive.chunks()) ?? archive.chunks();
-    await this.#replicate(id, includeUpgradeHold(this.#context, chunks), keep);
+    await this.#context.restoreFence.holdClientsDuring(async () => {
+      // A later snapshot would also contain the staged chunks.
+      const path = savesState ? await this.#saveReplacedState(id) : undefined;
+      const replacesAcls = access.settings.enabled && keep.acls !== "current";
+      if (path !== undefined) notes.push(this.#describeUndo(path, replacesAcls));
+      await this.#replicate(id, includeUpgradeHold(this.#context, chunks), keep);
+    });
     logger.info("Snapshot restored", { id: archive.header.id });
     const losses = await new TimeSlicer(this.#context.platform.clock).drive(
       describeRestoreLosses({ services, volumes }, this.#context.state.workloads.view()),
@@ -252,14 +255,19 @@ export class SnapshotEndpoint {
     return { warnings, notes };
   }
 
-  /** Saves the state that a restore is about to replace, and returns a note on where it is. */
-  async #saveReplacedState(): Promise<string | undefined> {
-    const { settings } = this.#context;
-    const path = await this.#files?.saveBeforeRestore().catch((error: unknown) => {
+  /** Saves the state that a restore is about to replace, and returns the file's path. */
+  async #saveReplacedState(id: string): Promise<string | undefined> {
+    // This entry changes nothing, but is applied after the writes that have already been proposed.
+    await propose(this.#context, "restore", { step: "abort", id }, SAFE_TO_REPEAT);
+    return this.#files?.saveBeforeRestore().catch((error: unknown) => {
       crashOnBug(error);
       throw wrapError("disk", "Cannot save the state that the restore would replace", error);
     });
-    return path && `The replaced state is in ${path} on ${settings.nodeName}`;
+  }
+
+  #describeUndo(path: string, replacesAcls: boolean): string {
+    const command = `kvorum snapshot restore ${replacesAcls ? "-restore-acls " : ""}${path}`;
+    return `The replaced state is saved. To undo the restore, run on ${this.#context.settings.nodeName}: ${command}`;
   }
 
   /**

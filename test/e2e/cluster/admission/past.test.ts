@@ -32,7 +32,35 @@ async function createToken(server: Machine, name: string, rules?: string) {
 const listSavedStates = ({ dataDir }: Machine): string[] =>
   readdirSync(dataDir).filter((name) => name.startsWith("before-restore-"));
 
+const parseUndoCommand = (notes: string): string[] =>
+  /run on m1: kvorum (.*)/.exec(notes)?.[1]?.split(" ") ?? assert.fail(notes);
+
 describe("a restore", { timeout: 180_000 }, () => {
+  it("leaves every acknowledged write in the store or in the saved state", async (t) => {
+    const { add, directory } = await createSite(t);
+    const server = add(SOLE_SERVER);
+    await startAndWrite(server);
+    const file = join(directory, "old.snap");
+    await server.run(["snapshot", "save", file]);
+    const url = `http://${server.address}:8500/v1/kv/loop/`;
+    const written: string[] = [];
+    let isRestored = false;
+    const writers = ["a", "b", "c", "d"].map(async (writer) => {
+      for (let count = 0; !isRestored; count++) {
+        const response = await fetch(`${url}${writer}${count}`, { method: "PUT", body: "1" });
+        assert.equal(await response.text(), "true");
+        written.push(`loop/${writer}${count}`);
+      }
+    });
+    const { err } = await server.try(["snapshot", "restore", file]);
+    isRestored = true;
+    await Promise.all(writers);
+
+    const saved = `-snapshot=${parseUndoCommand(err).at(-1)}`;
+    await server.run(["kv", "restore", "-add-only", "-yes", saved, "loop/"]);
+    assert.deepEqual(await (await fetch(`${url}?keys`)).json(), written.sort());
+  });
+
   it("grants nothing, keeps newer tokens, and can be undone", async (t) => {
     const { add, directory } = await createSite(t);
     const server = add({ ...SOLE_SERVER, ...DENYING_ACLS });
@@ -59,12 +87,14 @@ describe("a restore", { timeout: 180_000 }, () => {
 
     // A second wrong restore does not replace the copy of the real state.
     await server.run(["snapshot", "restore", file]);
-    await server.run(["snapshot", "restore", /state is in (\S+) on m1/.exec(err)?.[1] ?? ""]);
+    await server.run(parseUndoCommand(err));
     assert.equal(await server.run(["kv", "get", "later"]), "kept");
 
-    await server.run(["snapshot", "restore", "-restore-acls", file]);
+    const revival = await server.try(["snapshot", "restore", "-restore-acls", file]);
     assert.deepEqual(await listWriters(), [true, true, true, false]);
     assert.match(await server.run(["acl", "token", "list"]), new RegExp(operator.id));
+    await server.run(parseUndoCommand(revival.err));
+    assert.deepEqual(await listWriters(), [false, false, false, true]);
     assert.equal(listSavedStates(server).length, 3);
 
     // A new cluster gets the snapshot's ACLs once, and then has a past of its own.

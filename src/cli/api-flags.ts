@@ -156,7 +156,7 @@ export function readTlsFiles(flags: FlagSet, variables: Environment): TlsFiles {
 }
 
 /** Reads the TLS files. Rejects with code `config` if a file cannot be read. */
-async function loadTlsOptions(files: TlsFiles): Promise<TlsClientOptions> {
+export async function loadTlsOptions(files: TlsFiles): Promise<TlsClientOptions> {
   const { caFile, caPath, clientCert: cert, clientKey: key, serverName, skipVerify } = files;
   if ((cert === "") !== (key === ""))
     throw new KvorumError("config", "both client cert and client key must be provided");

@@ -23,6 +23,9 @@ export interface LogFileOptions {
 /**
  * An append-only log file with rotation. Writes are sequential. If the disk is full or unavailable,
  * lines are buffered and retried.
+ *
+ * The package `rotating-file-stream` 3.2 closes its stream for good at the first error, and version
+ * 4 needs Node 22.
  */
 export class LogFile {
   readonly #path: string;

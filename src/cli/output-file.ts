@@ -8,6 +8,9 @@ import { FileError, toFileError } from "../lib/util/file-error.ts";
 /**
  * Replaces a file only once `write` has succeeded. Writes directly to a device or a pipe, and
  * follows the links in `/dev`, because a rename would replace `/dev/null` or `/dev/stdout` itself.
+ *
+ * Importing the package `atomically` 2.1 would install handlers that raise each termination signal
+ * again, so a command that shuts down gracefully would see one Ctrl-C as two.
  */
 export async function writeOutputFile(
   path: string,

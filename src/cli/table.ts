@@ -2,7 +2,8 @@ import { escapeControlCharacters } from "./escape.ts";
 
 /**
  * Formats a table as Consul does, with two spaces between columns by default and no trailing
- * whitespace.
+ * whitespace. A code point counts as one column, because loading `string-width` 8 would add 33 ms of
+ * CPU time to each command that prints a table.
  */
 export function formatColumns(rawRows: readonly (readonly string[])[], gap = 2): string {
   const rows = rawRows.map((row) => row.map(escapeControlCharacters));

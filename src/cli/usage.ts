@@ -60,6 +60,7 @@ export function getFlagPlaceholder({ kind, value }: FlagSpec): string {
   return PLACEHOLDERS[kind];
 }
 
+/** Wraps plain text at spaces. Loading `wrap-ansi` 10 instead would take 35 ms of CPU time. */
 export function wrapText(text: string, width: number): readonly string[] {
   const lines: string[] = [];
   let line = "";

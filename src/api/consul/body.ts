@@ -1,4 +1,6 @@
+import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 import { InputQueue, isLargeBody, readBoundedBody, realClock } from "../../lib/platform/index.ts";
 import {
   JsonSyntaxError,
@@ -58,17 +60,33 @@ function parseBody(body: Buffer): JsonValue {
   return outcome.value;
 }
 
+/** Throws `JsonSyntaxError` if the body starts with a byte order mark, which Consul refuses too. */
+function rejectByteOrderMark(body: Buffer): void {
+  const encoding = getBOMEncoding(body)?.toUpperCase();
+  if (encoding === undefined) return;
+  throw new JsonSyntaxError(
+    `invalid character '${body.toString("latin1", 0, 1)}' looking for beginning of value (a ${encoding} byte order mark); send UTF-8 without one`,
+  );
+}
+
 /**
  * Parses and decodes a JSON body. Invalid input throws an error with code `bad-request`, with
- * `errorPrefix` at the start of the message.
+ * `errorPrefix` at the start of the message. With `lossy`, bytes that are not UTF-8 become U+FFFD.
  */
 export function decodeBody<T>(
   body: Buffer,
   decode: (value: JsonValue) => T,
   errorPrefix: string,
+  { lossy = false } = {},
 ): T {
   try {
-    return decode(parseBody(body));
+    rejectByteOrderMark(body);
+    const value = parseBody(body);
+    if (!lossy && !isUtf8(body))
+      throw new JsonSyntaxError(
+        "the body is not valid UTF-8 (it may be Latin-1 or a Windows code page); send it as UTF-8",
+      );
+    return decode(value);
   } catch (error) {
     if (error instanceof JsonSyntaxError || error instanceof JsonDecodeError) {
       throw new KvorumError("bad-request", `${errorPrefix}${getErrorMessage(error)}`, {

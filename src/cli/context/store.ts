@@ -1,13 +1,12 @@
-import { mkdir, readFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { type Environment, getEnvVariable } from "../../api/client/index.ts";
 import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { toFileError } from "../../lib/util/file-error.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import { dictionary, optional, record, SchemaError, stringSchema } from "../../lib/util/schema.ts";
 import type { FlagSet } from "../flags.ts";
-import { writePrivateFile } from "../private-file.ts";
+import { writeStateFile } from "../output-file.ts";
 
 /** The name that stands for no context, so that only flags and the environment apply. */
 export const DEFAULT_CONTEXT = "default";
@@ -72,10 +71,7 @@ export async function writeContexts(env: Environment, saved: SavedContexts): Pro
   const path = findContextFile(env);
   if (path === undefined)
     throw new KvorumError("config", "Cannot save a context: set HOME or XDG_CONFIG_HOME");
-  await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch((error: unknown) => {
-    throw toFileError(error, "write", path);
-  });
-  await writePrivateFile(path, `${JSON.stringify(saved, undefined, 2)}\n`);
+  await writeStateFile(path, [`${JSON.stringify(saved, undefined, 2)}\n`]);
 }
 
 /** Returns a context. Throws an error with code `config` if there is none of that name. */

@@ -79,7 +79,7 @@ function accessSettings(
  * Accesses the ACL bootstrap reset file in the leader's data directory. As in Consul, it contains
  * the reset index that allows one more bootstrap.
  */
-function openAclResetFile(
+export function openAclResetFile(
   files: FileSystem,
   dataDir: string,
 ): { read(): Promise<number | undefined>; remove(): Promise<void> } {

@@ -9,7 +9,10 @@ export function findClosestWord(input: string, words: readonly string[]): string
     : undefined;
 }
 
-/** Counts insertions, deletions, substitutions and swaps of adjacent characters. */
+/**
+ * Counts insertions, deletions, substitutions and swaps of adjacent characters. `fastest-levenshtein`
+ * counts a swap as two edits, with which `lgos` would be too far from `logs`.
+ */
 function editDistance(a: string, b: string): number {
   let previousRow: number[] = [];
   let row = Array.from({ length: b.length + 1 }, (_, at) => at);

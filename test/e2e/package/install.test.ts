@@ -81,7 +81,8 @@ describe("the npm package installed in an empty directory", () => {
       ) as Record<"dependencies" | "devDependencies", object>;
       for (const name of Object.keys(dependencies))
         assert(`node_modules/${name}` in packages, `${name} is missing`);
-      for (const name of Object.keys(devDependencies))
+      // Koa depends on `escape-html` too.
+      for (const name of Object.keys(devDependencies).filter((each) => each !== "escape-html"))
         assert(!(`node_modules/${name}` in packages), `${name} is installed`);
       const licenses = readFileSync(
         join(directory, "node_modules/kvorum/dist/licenses.txt"),

@@ -3,18 +3,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { createTempDirectory } from "../../support/processes.ts";
+import { TEXT_ENCODINGS } from "../../support/text-encodings.ts";
 import { type Exchange, kvorum, ScriptedAgent } from "./support.ts";
 
 const directory = createTempDirectory("text-input");
-
-const ENCODINGS: Record<string, (text: string) => Buffer> = {
-  "UTF-8 with a BOM": (text) => Buffer.from(`\ufeff${text}`),
-  CRLF: (text) => Buffer.from(text.replaceAll("\n", "\r\n")),
-  CR: (text) => Buffer.from(text.replaceAll("\n", "\r")),
-  "UTF-16LE with a BOM and CRLF": (text) =>
-    Buffer.from(`\ufeff${text.replaceAll("\n", "\r\n")}`, "utf16le"),
-  "UTF-16BE with a BOM": (text) => Buffer.from(`\ufeff${text}`, "utf16le").swap16(),
-};
 
 const SERVICE_JSON = '{\n"service": {"name": "web", "tags": ["café"]}}\n';
 const SERVICE_HCL = 'service {\n name = "web", tags = ["café"]\n}\n';
@@ -90,7 +82,7 @@ describe("commands that read a text file", () => {
     it(`${args} sends the same request regardless of the text encoding of ${name}`, async () => {
       const expected = await run(args, name, Buffer.from(text), script);
       assert.equal(expected.requests[0]?.[0], request, expected.err);
-      for (const [encoding, encode] of Object.entries(ENCODINGS))
+      for (const [encoding, encode] of Object.entries(TEXT_ENCODINGS))
         assert.deepEqual(await run(args, name, encode(text), script), expected, encoding);
     });
 
@@ -103,7 +95,7 @@ describe("commands that read a text file", () => {
 
   it("accepts a configuration file in every supported encoding", async () => {
     const text = `# café\ndata_dir = "${directory}"\nbind_addr = "127.0.0.1"\n`;
-    for (const encode of Object.values(ENCODINGS)) {
+    for (const encode of Object.values(TEXT_ENCODINGS)) {
       assert.equal(
         (await run("validate FILE", "agent.HCL", encode(text))).out,
         "Configuration is valid!\n",

@@ -46,6 +46,11 @@ const NULLS = new Set(["", "~", "null", "Null", "NULL"]);
 /** Patterns and fixes for common YAML typos, such as the missing space in `build:.`. */
 const TYPOS = [
   {
+    pattern: /^( *(?:- )?\S+:| *-)\u00a0(.*)$/,
+    replacement: "$1 $2",
+    problem: "a non-breaking space follows : or -",
+  },
+  {
     pattern: /^(\s*[A-Za-z_][\w-]*:)(\S.*)$/,
     replacement: "$1 $2",
     problem: "missing space after the colon",

@@ -113,7 +113,8 @@ export const agentCheckRoutes: readonly Route[] = [
     },
     async handle(call, context) {
       rejectNamespaceParam(call);
-      const input = decodeBody(call.body, decodeCheckUpdate, DECODE_ERROR_PREFIX);
+      // A stray byte in a program's output must not make its check expire.
+      const input = decodeBody(call.body, decodeCheckUpdate, DECODE_ERROR_PREFIX, { lossy: true });
       const status = STATUSES.find((known) => known === input.status);
       if (status === undefined)
         throw new BadRequestError(`Invalid check status: '${input.status}'`);

@@ -1,9 +1,11 @@
+import { pipeline } from "node:stream/promises";
+import { toFileError } from "../../../lib/util/file-error.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, runWithClient, withApiClient } from "../../command-helpers.ts";
 import { readSecretArgument, readTextArgument } from "../../input.ts";
-import { writePrivateFile } from "../../private-file.ts";
+import { writeOutputFile } from "../../output-file.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
 import {
   ACL_API_FLAGS,
@@ -154,10 +156,11 @@ export const loginCommand: Command = {
       const token = await client.json("POST", "/v1/acl/login", {
         body: writeJson({ AuthMethod: flags.string("method"), BearerToken: bearer, Meta: meta }),
       });
-      await writePrivateFile(
-        flags.string("token-sink-file"),
-        isJsonObject(token) ? String(token["SecretID"]) : "",
-      );
+      const sink = flags.string("token-sink-file");
+      const secret = isJsonObject(token) ? String(token["SecretID"]) : "";
+      await writeOutputFile(sink, (file) => pipeline([secret], file)).catch((error: unknown) => {
+        throw toFileError(error, "write", sink);
+      });
       return 0;
     });
   },

@@ -36,6 +36,7 @@ function withValue(text: string, env: Environment): string {
   return own === undefined ? text : `${text}=${own}`;
 }
 
+/** Unlike Compose's `parseRawEnvFile`, this reports the two distinct errors of Docker's CLI. */
 async function readEnvFile(file: string, env: Environment): Promise<readonly string[]> {
   const text = await readTextFile(file);
   return text.split("\n").flatMap((line) => {

@@ -115,7 +115,7 @@ async function requestAutoConfig(
 }
 
 /** Returns the intro token from the configuration, the environment or the token file. */
-async function readIntroToken({
+export async function readIntroToken({
   config: { autoConfig },
   platform,
   env,

@@ -9,6 +9,9 @@ export interface HeapItem {
 /**
  * A binary min-heap ordered by `before`. `add`, `pop` and `remove` are O(log n). An item can be in
  * only one heap at a time.
+ *
+ * The package `heap-js` 4.0 searches all items in `remove`, which runs for every answered RPC. To
+ * remove and add one of 10,000 items took it 0.6 µs against 0.1 here, and 6.1 against 0.4 of 100,000.
  */
 export class Heap<T extends HeapItem> {
   readonly #items: T[] = [];

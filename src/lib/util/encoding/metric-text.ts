@@ -9,6 +9,9 @@ export interface MetricSample {
 /**
  * Formats values that were read elsewhere as one metric in Prometheus' text format. The metric is a
  * counter if its name ends with `_total`, and otherwise a gauge.
+ *
+ * `prom-client` formats only a registry's metrics, and asynchronously. Filling a registry for each
+ * scrape would be no shorter.
  */
 export function formatMetric(name: string, help: string, samples: readonly MetricSample[]): string {
   const lines = samples.flatMap(({ labels = {}, value }) => {

@@ -44,6 +44,15 @@ describe("an uploaded Compose project", () => {
     assert.equal(getContainer(workload).User, "other");
   });
 
+  it("names a non-breaking space after a colon or a dash", async () => {
+    for (const lines of [
+      "image:\u00a0nginx\n    user: a",
+      "user: a\n    image:\u00a0nginx",
+      "image: nginx\n    dns:\n      - 1.1.1.1\n      -\u00a01.0.0.1",
+    ])
+      await assert.rejects(upload(`services:\n  app:\n    ${lines}\n`), /non-breaking space/);
+  });
+
   const MISSING: Files = {
     [app("env_file: a.env")]: "4: .*a.env was not uploaded",
     [app("label_file: labels")]: "4: .*labels was not uploaded",

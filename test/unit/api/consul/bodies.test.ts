@@ -11,7 +11,32 @@ import {
   splitResponses,
 } from "./wire-client.ts";
 
+async function putBytes(port: number, path: string, body: Buffer): Promise<string> {
+  const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: "PUT", body });
+  return `${response.status} ${await response.text()}`;
+}
+
 describe("request bodies", () => {
+  it("rejects a registration that is not plain UTF-8, and names the cause", async () => {
+    const { port, backend } = await start();
+    const text = '{"Node": "Café", "Name": "Café", "Address": "a"}';
+    for (const path of ["/v1/agent/service/register", "/v1/catalog/register"])
+      for (const [body, cause] of [
+        [Buffer.from(text, "latin1"), /^400 .*not valid UTF-8 .*Windows code page/],
+        [Buffer.from(text.padEnd(100_000), "latin1"), /^400 .*not valid UTF-8/],
+        [Buffer.from(`\ufeff${text}`), /^400 .*invalid character 'ï' .*UTF-8 byte order mark/],
+        [Buffer.from(`\ufeff${text}`, "utf16le"), /^400 .*UTF-16LE byte order mark/],
+      ] as const)
+        assert.match(await putBytes(port, path, body), cause);
+    assert.deepEqual(backend.asked, []);
+  });
+
+  it("decodes a check's update whose output is not UTF-8", async () => {
+    const { port } = await start();
+    const body = Buffer.from('{"Status": "odd", "Output": "Café"}', "latin1");
+    assert.match(await putBytes(port, "/v1/agent/check/update/a", body), /Invalid check status/);
+  });
+
   it("rejects a KV value whose Content-Length exceeds limits.kv_max_value_size", async () => {
     const { port, backend } = await start({}, { kvMaxValueBytes: 10 });
     const response = await put(port, "/v1/kv/a", "12345678901");

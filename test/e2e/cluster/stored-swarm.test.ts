@@ -12,7 +12,7 @@ import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 import { cli, readFormat, removeServices, withLogs } from "./upgrade-support.ts";
 
-const ARCHIVE = join(ROOT, "test", "fixtures", "stored", "format-2.tar.gz");
+const FIXTURES = join(ROOT, "test", "fixtures", "stored");
 const CONFIG = { server: undefined, engine: "none", enable_process_tasks: true };
 
 interface Expected {
@@ -58,13 +58,14 @@ function assertContains(actual: unknown, expected: unknown, path: string, field 
 }
 
 async function withArchive(
+  format: number,
   members: readonly string[],
   body: (server: ServerProcess, expected: Expected) => Promise<void>,
 ): Promise<void> {
   const directory = createTempDirectory("stored");
   execFileSync("tar", [
     "-xzf",
-    ARCHIVE,
+    join(FIXTURES, `format-${format}.tar.gz`),
     "--no-same-owner",
     "-C",
     directory,
@@ -117,45 +118,46 @@ async function checkWorks(server: ServerProcess, { appToken }: Expected): Promis
   });
 }
 
-describe("an encrypted swarm stored in data format 2", { timeout: 300_000 }, () => {
-  it("is fully loaded with its unlock key", async () => {
-    await withArchive(["data"], async (server, expected) => {
-      server.start();
-      await until("the server is locked", async () =>
-        (await server.api.request("GET", "/v1/engine/info")).body.includes('"locked"'),
-      );
-      assert.equal(readFormat(server), 2);
-      const body = JSON.stringify({ UnlockKey: expected.unlockKey });
-      assert.equal(
-        (await server.api.request("POST", "/v1/engine/swarm/unlock", { body, timeoutMs: 90_000 }))
-          .status,
-        200,
-      );
-      server.api.token = expected.managementToken;
-      await until("the server lists nodes", () => server.api.json("GET", "/v1/engine/nodes"));
-      await checkResponses(server, Object.entries(expected.responses));
-      await checkWorks(server, expected);
-      assert.equal(readFormat(server), LATEST_DATA_FORMAT_VERSION);
+for (const format of [2, 3])
+  describe(`an encrypted swarm stored in data format ${format}`, { timeout: 300_000 }, () => {
+    it("is fully loaded with its unlock key", async () => {
+      await withArchive(format, ["data"], async (server, expected) => {
+        server.start();
+        await until("the server is locked", async () =>
+          (await server.api.request("GET", "/v1/engine/info")).body.includes('"locked"'),
+        );
+        assert.equal(readFormat(server), format);
+        const body = JSON.stringify({ UnlockKey: expected.unlockKey });
+        assert.equal(
+          (await server.api.request("POST", "/v1/engine/swarm/unlock", { body, timeoutMs: 90_000 }))
+            .status,
+          200,
+        );
+        server.api.token = expected.managementToken;
+        await until("the server lists nodes", () => server.api.json("GET", "/v1/engine/nodes"));
+        await checkResponses(server, Object.entries(expected.responses));
+        await checkWorks(server, expected);
+        assert.equal(readFormat(server), LATEST_DATA_FORMAT_VERSION);
+      });
     });
-  });
 
-  it("is restored from its backup into a new cluster", async () => {
-    await withArchive(["backup.snap"], async (server, expected) => {
-      server.start();
-      await server.waitForHttp();
-      server.api.token =
-        /KVORUM_HTTP_TOKEN=(\S+)/.exec(
-          await cli(PROGRAM, server, "init", "--listen-addr", server.address),
-        )?.[1] ?? assert.fail();
-      await cli(PROGRAM, server, "snapshot", "restore", join(server.directory, "backup.snap"));
-      server.api.token = expected.managementToken;
-      // The new cluster keeps its own identity, nodes and node tokens.
-      const replaced = ["engine/swarm", "engine/nodes", "engine/tasks", "acl/tokens"];
-      await checkResponses(
-        server,
-        Object.entries(expected.responses).filter(([path]) => !replaced.includes(path)),
-      );
-      await checkWorks(server, expected);
+    it("is restored from its backup into a new cluster", async () => {
+      await withArchive(format, ["backup.snap"], async (server, expected) => {
+        server.start();
+        await server.waitForHttp();
+        server.api.token =
+          /KVORUM_HTTP_TOKEN=(\S+)/.exec(
+            await cli(PROGRAM, server, "init", "--listen-addr", server.address),
+          )?.[1] ?? assert.fail();
+        await cli(PROGRAM, server, "snapshot", "restore", join(server.directory, "backup.snap"));
+        server.api.token = expected.managementToken;
+        // The new cluster keeps its own identity, nodes and node tokens.
+        const replaced = ["engine/swarm", "engine/nodes", "engine/tasks", "acl/tokens"];
+        await checkResponses(
+          server,
+          Object.entries(expected.responses).filter(([path]) => !replaced.includes(path)),
+        );
+        await checkWorks(server, expected);
+      });
     });
   });
-});

@@ -1,6 +1,5 @@
 // Divides the checks into named passes. See test/README.md.
 import {
-  OLD_BUILDS,
   OLDER_FORMAT_BUILD,
   OLDEST_PEER_BUILD,
   type OldBuild,
@@ -81,7 +80,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
       ...listFiles(
         "cluster",
         `docker-front-end-upgrade library-versions process-adoption upgrade-and-restore
-        upgrade-from-older upgrade-warnings backup/share`,
+        backup/share`,
       ),
       ...listFiles("docker", "entrypoint image networking stateful-upgrade"),
     ],
@@ -91,7 +90,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
 /** The earlier releases to build before a pass starts. */
 export const REQUIRED_BUILDS: Partial<Record<Pass, readonly OldBuild[]>> = {
   upgrade: [OLDER_FORMAT_BUILD, UNSUPPORTED_PEER_BUILD, OLDEST_PEER_BUILD, PREVIOUS_BUILD],
-  compatibility: OLD_BUILDS,
+  compatibility: [OLDEST_PEER_BUILD, PREVIOUS_BUILD],
 };
 
 /** The major versions of Node on which the compatibility pass repeats some tests. */

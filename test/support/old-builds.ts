@@ -8,44 +8,25 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { cannotRun } from "./missing.ts";
 
-/**
- * The commits of earlier builds. Most report version 0.1.0, so each is named after the newest data
- * format that it writes. A later release with the same format is named after its version.
- */
+/** The commits of the releases that tests run. `test/fixtures/stored` has the data of the others. */
 const COMMITS = {
-  "format-1": "2c957f3",
-  "format-2": "d1cff22",
-  "format-3": "2cb7a45",
-  "format-4": "0bacf2ec",
-  "format-5": "ff3a4c75",
-  "format-6": "3768e214",
-  "format-7": "2fee36ae",
-  "format-8": "733f0922",
-  "format-9": "a09e5dec",
-  "format-10": "f55b5a88",
-  "format-11": "3d65b4e1",
+  "0.5.0": "f55b5a88",
   "0.7.0": "197a4014",
   "0.8.0": "5a91ea50",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
-/** All earlier builds, oldest first. */
-export const OLD_BUILDS = Object.keys(COMMITS) as readonly OldBuild[];
 /** The last build of the previous release. */
 export const PREVIOUS_BUILD: OldBuild = "0.8.0";
 /** The oldest build whose servers can share a cluster with this one. */
 export const OLDEST_PEER_BUILD: OldBuild = "0.8.0";
 /** The newest build whose servers cannot. */
 export const UNSUPPORTED_PEER_BUILD: OldBuild = "0.7.0";
-/** The newest build that also has an older data format than `OLDEST_PEER_BUILD`. */
-export const OLDER_FORMAT_BUILD: OldBuild = "format-10";
-/** The earlier builds that include an orchestrator. */
-export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [
-  "format-2",
-  "format-3",
-  "format-4",
-  "format-5",
-];
+/**
+ * The newest build that also has an older data format than `OLDEST_PEER_BUILD`. The handshake
+ * refuses it by its log version, whereas only its release gives `UNSUPPORTED_PEER_BUILD` away.
+ */
+export const OLDER_FORMAT_BUILD: OldBuild = "0.5.0";
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const CACHE_HOME = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");

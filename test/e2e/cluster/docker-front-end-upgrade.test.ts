@@ -14,12 +14,9 @@ const SPEC = {
 };
 
 describe("Docker requests during a rolling upgrade", { timeout: 300_000 }, () => {
-  for (const [upgraded, build] of [
-    ["agent", OLDEST_PEER_BUILD],
-    ["leader", "format-3"],
-  ] as const)
+  for (const upgraded of ["agent", "leader"])
     it(`create, update and remove a service when only the ${upgraded} is upgraded`, async (t) => {
-      const old = await oldProgram(t, build);
+      const old = await oldProgram(t, OLDEST_PEER_BUILD);
       if (old === undefined) return;
       const directory = createTempDirectory("front-end");
       const subnet = await freeLoopback();

@@ -21,6 +21,7 @@ import { Writers } from "./writers.ts";
 
 /** Retain few log entries, so that a server that was down must catch up from a snapshot. */
 const CONFIG = {
+  engine: "none",
   raft_snapshot_threshold: 30,
   raft_trailing_logs: 5,
   // The scenario chooses the leader itself, so use timeouts that prevent spurious elections on a
@@ -70,8 +71,7 @@ export class Scenario {
 
   start(agent: ServerProcess, program: string): void {
     agent.executable = program;
-    const hasOrchestrator = program !== this.old || this.build !== "format-1";
-    agent.start(hasOrchestrator ? ["-engine=none"] : []);
+    agent.start(["-engine=none"]);
   }
 
   /**
@@ -184,8 +184,7 @@ export async function runUpgrade(
 ): Promise<void> {
   const old = await oldProgram(t, build);
   if (old === undefined) return;
-  const config = build === "format-1" ? CONFIG : { ...CONFIG, engine: "none" };
-  await using cluster = await Cluster.form({ servers: 3, program: old, config });
+  await using cluster = await Cluster.form({ servers: 3, program: old, config: CONFIG });
   await using scenario = new Scenario(cluster, build, old);
   await withLogs([...cluster.servers, ...scenario.clients], async () => {
     await upgrade(scenario);

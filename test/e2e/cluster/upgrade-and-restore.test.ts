@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { findUnlockKey, readTree } from "../../support/machine.ts";
-import { oldProgram } from "../../support/old-builds.ts";
+import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
@@ -266,11 +266,11 @@ async function checkWorks(swarm: Swarm, appToken: string): Promise<void> {
   }
 }
 
-describe("a secure, encrypted cluster of format 2", () => {
+describe("a secure, encrypted cluster of the previous release", () => {
   it("is upgraded at once with its tasks running, rotates its keys, and is restored onto new machines", {
     timeout: 350_000,
   }, async (t) => {
-    const old = await oldProgram(t, "format-2");
+    const old = await oldProgram(t, PREVIOUS_BUILD);
     if (old === undefined) return;
     const directory = createTempDirectory("backup");
     t.after(() => removeDirectory(directory));

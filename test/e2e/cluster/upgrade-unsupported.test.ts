@@ -4,12 +4,14 @@ import { cpSync, mkdtempSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { Level } from "level";
+import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { PREVIOUS_RELEASE } from "../../../src/model/index.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { readTree } from "../../support/machine.ts";
 import {
   OLDER_FORMAT_BUILD,
+  OLDEST_PEER_BUILD,
   oldProgram,
   UNSUPPORTED_PEER_BUILD,
 } from "../../support/old-builds.ts";
@@ -108,6 +110,18 @@ async function upgradeAfterOldServerReturns(scenario: Scenario): Promise<void> {
   assert.deepEqual(await readStoredData(scenario, first), data);
   for (const server of cluster.servers) scenario.start(server, PROGRAM);
   await waitUntilHealthy(cluster);
+  for (const client of scenario.clients) await scenario.restart(client, PROGRAM);
+  await scenario.waitForFormat(LATEST_DATA_FORMAT_VERSION);
+  await scenario.checkClients();
+}
+
+/** Restarts one agent at a time as `program`: the followers, the leader, and then the clients. */
+async function rollTo(scenario: Scenario, program: string): Promise<void> {
+  const { cluster, clients, writers } = scenario;
+  for (const agent of [...(await cluster.followers()), await cluster.leader(), ...clients]) {
+    await scenario.restart(agent, program);
+    await writers.progress(5);
+  }
 }
 
 describe("an upgrade from a release that is too old for a rolling upgrade", () => {
@@ -125,6 +139,17 @@ describe("an upgrade from a release that is too old for a rolling upgrade", () =
         await upgradeAfterOldServerReturns(scenario);
       }),
     );
+
+  it("rolls through the oldest supported release", OPTIONS, async (t) => {
+    const bridge = await oldProgram(t, OLDEST_PEER_BUILD);
+    if (bridge === undefined) return;
+    await runUpgrade(t, UNSUPPORTED_PEER_BUILD, async (scenario) => {
+      await rollTo(scenario, bridge);
+      await rollTo(scenario, PROGRAM);
+      await scenario.waitForFormat(LATEST_DATA_FORMAT_VERSION);
+      await scenario.checkClients();
+    });
+  });
 
   it("is accepted by the package on a cluster's only server", OPTIONS, async (t) => {
     const old = await oldProgram(t, UNSUPPORTED_PEER_BUILD);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { oldProgram } from "../../support/old-builds.ts";
+import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
@@ -78,7 +78,7 @@ describe("networking on hosts upgraded from the previous release", { timeout: 60
   it("adopts devices and rules without disturbing containers", async (t) => {
     const missing = missingForEngine();
     if (missing !== undefined) return cannotRun(t, missing);
-    const program = await oldProgram(t, "format-2");
+    const program = await oldProgram(t, PREVIOUS_BUILD);
     if (program === undefined) return;
     network = new Network(2);
     hosts = network.hosts.map((host, index) => {

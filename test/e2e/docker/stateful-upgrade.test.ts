@@ -130,9 +130,9 @@ async function startManagers(
   return hosts;
 }
 
-async function upgrade(host: Host, program = PROGRAM): Promise<void> {
+async function upgrade(host: Host): Promise<void> {
   await host.stopAgent();
-  host.program = program;
+  host.program = PROGRAM;
   await host.startAgent();
   await waitForHealthyManagers(host);
 }
@@ -149,15 +149,12 @@ async function transferLeadership(host: Host): Promise<void> {
   });
 }
 
-describe("a web service and a database deployed by format 2", () => {
-  it("survive three upgrades, two updates, a reboot and a partition without losing a write", async (t) => {
+describe("a web service and a database deployed by the previous release", () => {
+  it("survive an upgrade, two updates, a reboot and a partition without losing a write", async (t) => {
     const missing = missingForEngine();
     if (missing !== undefined) return cannotRun(t, missing);
-    const program = await oldProgram(t, "format-2");
-    // This is the last release whose servers run beside those of every earlier one.
-    const bridge = await oldProgram(t, "format-10");
-    const previous = await oldProgram(t, OLDEST_PEER_BUILD);
-    if (program === undefined || bridge === undefined || previous === undefined) return;
+    const program = await oldProgram(t, OLDEST_PEER_BUILD);
+    if (program === undefined) return;
 
     const directory = createTempDirectory("db");
     using network = new Network(3);
@@ -227,22 +224,16 @@ describe("a web service and a database deployed by format 2", () => {
           )) === status,
       );
 
-    // Roll through the releases between, as the manual describes. First upgrade a server that does
-    // not run the database, then transfer leadership to that server.
+    // First upgrade a server that does not run the database, then transfer leadership to it.
     const containersBefore = await listContainers(hosts);
     const [first, second] = others.toReversed() as [Host, Host];
-    await upgrade(first, bridge);
+    await upgrade(first);
     await transferLeadership(first);
     await first.docker("swarm", "update", "--dispatcher-heartbeat=20s");
     for (const host of [second, databaseHost]) {
-      await upgrade(host, bridge);
-      await load.waitForProgress(`after the first upgrade of ${host.name}`);
+      await upgrade(host);
+      await load.waitForProgress(`after the upgrade of ${host.name}`);
     }
-    for (const next of [previous, PROGRAM])
-      for (const host of [second, databaseHost, first]) {
-        await upgrade(host, next);
-        await load.waitForProgress(`after the upgrade of ${host.name} to ${next}`);
-      }
     const history = await first.docker("service", "ps", "--no-trunc", "web", "db");
     const logs = hosts.map((_host, at) =>
       readFileSync(join(directory, `${at + 1}`, "agent.log"), "utf8"),

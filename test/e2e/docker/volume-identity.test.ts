@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
-import { oldProgram } from "../../support/old-builds.ts";
+import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
 import { missingForSite, Site } from "./bad-day/site.ts";
@@ -77,9 +77,9 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
 
   after(() => site?.[Symbol.asyncDispose]());
 
-  it("keeps its container in an upgrade from 0.6.0", async (t) => {
+  it("keeps its container in an upgrade from the previous release", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
-    const previous = await oldProgram(t, "format-11");
+    const previous = await oldProgram(t, PREVIOUS_BUILD);
     if (previous === undefined) return;
     await startSite(previous);
     await deploy(mountPoint);

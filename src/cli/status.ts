@@ -6,7 +6,6 @@ import {
   EMPTY_SERVER_TITLE,
   getProblemDefinition,
   type NodeNote,
-  type ProblemCode,
   type RepeatedWarning,
   type ReportedProblem,
   type SurveyedServer,
@@ -30,9 +29,6 @@ const TIMEOUT_MS = 20_000;
 const NO_SERVER_ADVICE =
   'Check the servers with "kvorum members". If this agent was in a cluster, check its data_dir. If it has no cluster yet, run "kvorum init".';
 
-/** The problems that can appear in normal operation, and that 0.5.0 did not report. */
-const LEGACY_IGNORED_CODES: readonly ProblemCode[] = ["service-lost", "background-job-failing"];
-
 export const statusCommand: Command = {
   usage: "status [options]",
   help: "Shows the cluster's problems with their reasons, its rollouts, and its quorum. Also shows what is unusual about a server, and the warnings that agents keep logging. Works without a leader.\n\nExits with 0 if all is well, 1 for a warning, 2 for a critical problem, and 3 if the agent cannot be reached, evidence is missing, or the token may not see everything.",
@@ -40,11 +36,6 @@ export const statusCommand: Command = {
   flags: [
     JSON_FORMAT_FLAG,
     { name: "json", kind: "bool", help: "The same as -format=json." },
-    {
-      name: "legacy-exit-codes",
-      kind: "bool",
-      help: "Exit as 0.5.0 did: with 2 if any instance of a service has a critical check, and without counting lost services and failing background jobs.",
-    },
   ],
   flagErrorExitCode: UNKNOWN,
   async run(flags, terminal) {
@@ -64,7 +55,7 @@ export const statusCommand: Command = {
           throw error;
         });
       const overview = JSON.parse(body.toString("utf8")) as ClusterOverview;
-      verdict = flags.bool("legacy-exit-codes") ? judgeByLegacyRules(overview) : judge(overview);
+      verdict = judge(overview);
       if (isJson)
         terminal.print(
           escapeControlCharacters(JSON.stringify({ Status: verdict, ...overview }, undefined, 2)),
@@ -79,7 +70,7 @@ export const statusCommand: Command = {
   },
 };
 
-/** Returns the agent's own warnings, or none if it is too old or does not answer. */
+/** Returns the agent's own warnings, or none if it does not answer. */
 async function fetchOwnWarnings(client: Client): Promise<readonly RepeatedWarning[]> {
   const response = await client
     .ask("GET", "/v1/internal/ui/warnings", { timeoutMs: TIMEOUT_MS })
@@ -98,17 +89,7 @@ function judge(overview: ClusterOverview): Verdict {
   return current.length > 0 || isPartial(overview) ? "unknown" : "ok";
 }
 
-function judgeByLegacyRules(overview: ClusterOverview): Verdict {
-  const current = listCurrent(overview);
-  const withEffects = current.flatMap((problem) => [problem, ...(problem.Effects ?? [])]);
-  if (withEffects.some(({ HasCriticalCheck }) => HasCriticalCheck)) return "critical";
-  const Problems = current.filter(({ Code }) => !LEGACY_IGNORED_CODES.includes(Code));
-  // The ignored problems may have pushed others off the list.
-  const isTruncated = countCurrent(overview) > current.length;
-  return judge({ ...overview, Problems, Partial: overview.Partial || isTruncated });
-}
-
-/** An older agent does not set `Partial`, but a caller without any permission sees no nodes. */
+/** Reports whether ACLs may hide problems, or the server has not loaded its nodes. */
 function isPartial({ Partial, Totals }: ClusterOverview): boolean {
   return Partial || Totals.Nodes === 0;
 }

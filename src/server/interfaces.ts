@@ -107,8 +107,6 @@ export interface ServerSettings extends QuotaSettings {
   /** The log version to report, if it is older than that of this build. */
   readonly logVersion?: number | undefined;
   readonly runsExternalChecks?: boolean;
-  /** Whether the metric `store.problems` omits the problems of checks, services and workloads. */
-  readonly countsOnlyStoreProblems?: boolean;
   /** Minimum session TTL. */
   readonly sessionTtlMinMs: number;
   /** Path of a snapshot that a new cluster restores before it serves requests. */

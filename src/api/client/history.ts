@@ -206,7 +206,7 @@ export class HistoryClient {
   async planApply(
     prefix: string,
     values: ReadonlyMap<string, Buffer>,
-    options: KvCallOptions & { prune?: boolean; keepLifetimes?: boolean } = {},
+    options: KvCallOptions & { prune?: boolean } = {},
   ): Promise<RestorePlan> {
     const start = prefix.replace(/^\//, "");
     const wanted = Array.from(values, ([name, value]) => ({ key: start + name, value, flags: 0n }));
@@ -217,7 +217,6 @@ export class HistoryClient {
     const changes = await planChanges(wanted, this.#streamCurrent(prefix, true, options), {
       prunes: (current) => options.prune === true && !isKept(current),
       keepsFlags: true,
-      keepsLifetimes: options.keepLifetimes === true,
     });
     return {
       prefix,

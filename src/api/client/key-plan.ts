@@ -39,8 +39,6 @@ interface PlanRules {
   readonly prunes?: (current: StoredEntry) => boolean;
   /** The source has only values, so an existing key keeps its flags. */
   readonly keepsFlags?: boolean;
-  /** An existing key keeps the length of its lifetime, which a write restarts. */
-  readonly keepsLifetimes?: boolean;
   /** Also plans writes that change nothing, which restart lifetimes. */
   readonly rewrites?: boolean;
   /** Also writes the keys of locks and semaphores. */
@@ -184,7 +182,7 @@ function planCreation(entry: RestoreEntry, { releasingSessions }: PlanRules): Re
 function planExistingKey(
   wanted: RestoreEntry | undefined,
   current: StoredEntry,
-  { prunes, keepsFlags, keepsLifetimes, rewrites, ignoresLocks }: PlanRules,
+  { prunes, keepsFlags, rewrites, ignoresLocks }: PlanRules,
 ): RestoreChange | undefined {
   const { key } = current;
   const isLocked = !ignoresLocks && isCoordinationKey(current);
@@ -192,11 +190,7 @@ function planExistingKey(
     if (!prunes?.(current)) return undefined;
     return { action: "delete", key, entry: current, current, isLocked };
   }
-  const entry = {
-    ...wanted,
-    ...(keepsFlags && { flags: current.flags }),
-    ...(keepsLifetimes && { expiresAfterMs: current.expiresAfterMs }),
-  };
+  const entry = keepsFlags ? { ...wanted, flags: current.flags } : wanted;
   if (!isSameContent(entry, current)) return { action: "update", key, entry, current, isLocked };
   return rewrites ? { action: "update", key, entry, current, isLocked: false } : undefined;
 }

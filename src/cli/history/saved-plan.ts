@@ -52,7 +52,6 @@ export class SavedPlan {
     const target = flags.string(command === "undo" ? "change" : "at");
     const selection = [flags.rest, flags.bool("recurse"), flags.has("recurse"), target];
     if (flags.bool("add-only")) selection.push("add-only");
-    if (flags.bool("skip-puts")) selection.push("skip-puts");
     const identity = [FORMAT_VERSION, client.endpoint, flags.string("datacenter"), selection];
     this.#folder = state
       ? join(state, "kvorum", `${command}-${hash(JSON.stringify(identity))}`)

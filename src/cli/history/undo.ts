@@ -29,9 +29,6 @@ interface UndoTarget {
   readonly refusal?: string;
 }
 
-/** The most changes that `-skip-puts` searches, which is all that the recent history can have. */
-const MAX_SEARCHED_CHANGES = 65_536;
-
 export const kvUndoCommand: Command = {
   usage: "kv undo [options] KEY_OR_PREFIX",
   help: "Reverts one change of a folder or a key. Shows the difference and asks first. Without -change, reverts the latest change. If the latest change of a folder is a put or a transaction, lists the recent changes instead, and exits with 1. If a key is locked or has another value by now, writes nothing, and exits with 2. With -atomic=false, or if the undo needs several transactions, reverts the other keys. If it is interrupted, run it again. A finished undo is a change too, so a second undo reverts the first:\n\n    $ kvorum kv undo config/\n    $ kvorum kv undo -list config/\n    $ kvorum kv undo -change=14 config/",
@@ -44,11 +41,6 @@ export const kvUndoCommand: Command = {
       help: "The change to revert: an ID that -list or kv apply printed, or an index from kv history.",
     },
     { name: "list", kind: "bool", help: "Lists the recent changes, and reverts nothing." },
-    {
-      name: "skip-puts",
-      kind: "bool",
-      help: "Reverts the latest bulk write or delete, even if puts or transactions have followed it.",
-    },
     { name: "yes", kind: "bool", help: "Reverts without asking." },
   ],
   run: (flags, terminal) =>
@@ -68,14 +60,7 @@ export const kvUndoCommand: Command = {
       try {
         let plan = await saved.load();
         if (plan === undefined) {
-          let change = flags.has("change") ? flags.string("change") : undefined;
-          if (change === undefined && flags.bool("skip-puts")) {
-            change = await findChangeBeforePuts(history, name);
-            if (change === undefined)
-              return await refuse(
-                "Nothing was undone, because the history has no bulk write or delete",
-              );
-          }
+          const change = flags.has("change") ? flags.string("change") : undefined;
           const target = await resolveTarget(client, history, name, change);
           if (target.refusal !== undefined) return await refuse(target.refusal);
           plan = await planUndo(history, target, change ?? target.latestChange, terminal);
@@ -94,7 +79,7 @@ async function listChangesOfKey(
   query: { readonly limit?: number } = {},
 ): Promise<readonly RecentChange[]> {
   if (toFolderPrefix(name) === name) return [];
-  // A token for the folder may not cover the key, and an older agent cannot list changes.
+  // A token for the folder may not cover the key.
   return (
     (await history.listChanges(name, { ...query, recurse: false }).catch(ignoreOperationalError)) ??
     []
@@ -105,25 +90,14 @@ async function listChangesOfKey(
 async function listChangesOfName(
   history: HistoryClient,
   name: string,
-  query: { readonly limit?: number } = {},
 ): Promise<readonly RecentChange[]> {
-  const ofKey = await listChangesOfKey(history, name, query);
-  const ofFolder = await history.listChanges(toFolderPrefix(name), query);
+  const ofKey = await listChangesOfKey(history, name);
+  const ofFolder = await history.listChanges(toFolderPrefix(name));
   if (ofKey.length === 0) return ofFolder;
   const byId = new Map(ofFolder.map((change) => [change.id, change]));
   for (const change of ofKey)
     byId.set(change.id, { ...change, count: change.count + (byId.get(change.id)?.count ?? 0) });
   return [...byId.values()].sort((a, b) => b.index - a.index);
-}
-
-/** Returns the ID of the latest bulk write or delete, or of the change that an undo left unfinished. */
-async function findChangeBeforePuts(
-  history: HistoryClient,
-  name: string,
-): Promise<string | undefined> {
-  const changes = await listChangesOfName(history, name, { limit: MAX_SEARCHED_CHANGES });
-  const latest = changes.find(({ kind }) => kind !== "set" && kind !== "transaction");
-  return (latest?.isUnfinished && latest.reverts) || latest?.id;
 }
 
 /** Finds out whether the change to undo wrote the key of a name, or only its folder. */

@@ -38,11 +38,6 @@ export const kvApplyCommand: Command = {
       help: "The value to store for {}, such as true for Traefik. By default, {} gives no key.",
     },
     {
-      name: "keep-lifetimes",
-      kind: "bool",
-      help: "Lets an expiring key still expire, instead of making it permanent.",
-    },
-    {
       name: "lists",
       kind: "string",
       help: "How to store a list: json (one value, the default), numbered (name/0) or brackets (name[0]).",
@@ -81,10 +76,7 @@ export const kvApplyCommand: Command = {
     for (const path of tree.keys()) validateTreeKey(prefix + path);
     const history = new HistoryClient(client);
     if (!isReadOnly) await history.checkWriteAccess(prefix);
-    const fullPlan = await history.planApply(prefix, tree, {
-      prune: !isDocument,
-      keepLifetimes: flags.bool("keep-lifetimes"),
-    });
+    const fullPlan = await history.planApply(prefix, tree, { prune: !isDocument });
     const writes = fullPlan.changes.filter(({ action }) => action !== "delete");
     const plan = flags.bool("prune") ? fullPlan : { ...fullPlan, changes: writes };
     if (isIncomplete && plan.changes.some(({ action }) => action === "delete"))

@@ -7,7 +7,6 @@ import {
 } from "../../api/client/index.ts";
 import { combineSignals } from "../../lib/util/async/abort.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
-import type { ByRelease } from "./added-members.ts";
 
 /** Leaves a lease of two seconds after the safety margin. */
 const MIN_TTL_MS = 3_000;
@@ -49,9 +48,7 @@ export interface Lock extends AsyncDisposable {
 }
 
 /** A held lock with its fencing token. */
-export interface FencedLock extends Lock, ByRelease<Partial<Fencing>, Fencing> {}
-
-interface Fencing {
+export interface FencedLock extends Lock {
   /**
    * A number that is higher than that of every previous holder. Send it with each write to another
    * system, which can then refuse a holder that was paused and has been replaced.

@@ -9,7 +9,7 @@ import {
   warnOfUnknownFields,
 } from "../../api/client/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { AddedMethods, ByRelease } from "./added-members.ts";
+import type { AddedMethods } from "./added-members.ts";
 import type { AgentApi } from "./apis/agent.ts";
 import type { HealthApi } from "./apis/catalog.ts";
 import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
@@ -44,10 +44,10 @@ export interface ServiceRegistration extends AsyncDisposable, Drainable {
   readonly id: string;
 }
 
-/** A `ServiceRegistration`, or a test double that may omit the newer members. */
+/** A `ServiceRegistration`, or a test double that may omit `drain`. */
 export interface Registration
   extends AsyncDisposable,
-    ByRelease<Drainable, AddedMethods<Drainable>> {
+    AddedMethods<Drainable> {
   readonly id: string;
 }
 

@@ -8,7 +8,7 @@ import {
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { isMaintenanceCheck } from "../../model/index.ts";
-import type { AddedMethods, ByRelease } from "./added-members.ts";
+import type { AddedMethods } from "./added-members.ts";
 import type { InstanceOptions } from "./apis/catalog.ts";
 import type { Metadata, ServiceHealth } from "./apis/types.ts";
 import { runCallback } from "./callbacks.ts";
@@ -62,10 +62,10 @@ export interface Instance {
 /** The healthy instances of a service, kept current until the resolver is disposed of. */
 export interface ServiceResolver extends InstanceList, ServiceCalls, FailOpenState {}
 
-/** A `ServiceResolver`, or a test double that may omit the newer members. */
+/** A `ServiceResolver`, or a test double that may omit `fetch`, `call` and `isFailingOpen`. */
 export interface Resolver
   extends InstanceList,
-    ByRelease<ServiceCalls & FailOpenState, AddedMethods<ServiceCalls> & OptionalFailOpenState> {}
+    AddedMethods<ServiceCalls>, OptionalFailOpenState {}
 
 interface FailOpenState {
   /** Whether `instances` are unhealthy, and are listed only because of `failOpen`. */

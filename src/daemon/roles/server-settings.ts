@@ -32,7 +32,6 @@ export function buildServerSettings(
     rpcHoldTimeoutMs: config.rpcHoldTimeoutMs,
     schedulesBackups: config.backup.directory !== "" || config.backup.repository !== "",
     runsExternalChecks: config.agent.externalChecks,
-    countsOnlyStoreProblems: config.telemetry.storeProblemsOnly,
     initialSnapshot: config.migration.snapshot,
     autopilot: config.autopilot,
     coordinatePeriodMs: config.gossip.coordinates.flushMs,

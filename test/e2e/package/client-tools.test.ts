@@ -77,9 +77,9 @@ inNamespace("the client package in other tools", { file: import.meta.url, tools 
     it(`compiles with TypeScript 5 and module ${module}`, async () => {
       const files = ["main.ts", "module.mts"];
       for (const file of files) writeFileSync(join(cwd, file), TYPED_PROGRAM);
-      const released = readProjectFile("test/fixtures/library/released-programs.ts");
-      writeFileSync(join(cwd, "released.ts"), released.replace('"kvorum"', '"kvorum-client"'));
-      files.push("released.ts");
+      const doubles = readProjectFile("test/fixtures/library/test-doubles.ts");
+      writeFileSync(join(cwd, "doubles.ts"), doubles.replace('"kvorum"', '"kvorum-client"'));
+      files.push("doubles.ts");
       const compilerOptions = {
         module,
         moduleResolution,

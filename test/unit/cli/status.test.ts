@@ -36,19 +36,6 @@ async function run(
 }
 
 describe("status", () => {
-  it("ignores only lost services and background jobs with -legacy-exit-codes", async () => {
-    const ignored = ["service-lost", "background-job-failing"].map((Code) => ({
-      ...PROBLEM,
-      Code,
-    }));
-    const getCode = async (answer: string): Promise<number> =>
-      (await run(["status", "-legacy-exit-codes"], { request: OVERVIEW, answer })).code;
-    assert.equal(await getCode(buildOverview(ignored)), 0);
-    assert.equal(await getCode(buildOverview([...ignored, PROBLEM])), 2);
-    const truncated = { ...JSON.parse(buildOverview(ignored)), Totals: { Problems: 3, Nodes: 1 } };
-    assert.equal(await getCode(JSON.stringify(truncated)), 3);
-  });
-
   it("gives no advice about tokens if a server without a leader knows no nodes", async () => {
     const answer = JSON.stringify({
       ...JSON.parse(buildOverview([{ ...PROBLEM, Code: "no-leader" }])),
@@ -172,7 +159,7 @@ describe("status", () => {
 });
 
 describe("events", () => {
-  const request = `GET /v1/agent/journal?instances=1&kind=${encodeURIComponent(KINDS)}&limit=100`;
+  const request = `GET /v1/agent/journal?kind=${encodeURIComponent(KINDS)}&limit=100`;
   const Time = "2030-01-02T03:04:05.678Z";
   const failed = {
     Time,

@@ -261,7 +261,6 @@ export function createServerConfig(
     },
     telemetry: {
       disableHostname: true,
-      storeProblemsOnly: false,
       metricsPrefix: "consul",
       prometheusRetentionMs: 0,
       filterDefault: true,

@@ -56,11 +56,6 @@ export const TELEMETRY_SETTINGS = {
       shown: "Telemetry.DisableHostname",
     },
   ),
-  storeProblemsOnly: boolSetting(
-    "telemetry.store_problems_only",
-    "Limits the metric `store.problems` to the problems of servers and agents, as in 0.5.0. Set it on every server.",
-    { own: true },
-  ),
   metricsPrefix: stringSetting("telemetry.metrics_prefix", "Prefix for all metric names.", {
     default: "consul",
     shown: "Telemetry.MetricsPrefix",

@@ -61,12 +61,6 @@ describe("planning a bulk write", () => {
     assert.deepEqual(change?.entry, entry("a", "new", { flags: 7n }));
   });
 
-  it("keeps a key's lifetime on request", async () => {
-    const existing = [entry("a", "old", { expiresAfterMs: 5_000 })];
-    const [change] = await plan([entry("a", "new")], existing, { keepsLifetimes: true });
-    assert.equal(change?.entry.expiresAfterMs, 5_000);
-  });
-
   it("skips the keys of locks and semaphores unless told to ignore locks", async () => {
     const held = [entry("a", "v", { session: "s" }), entry("b", "v", { flags: SEMAPHORE_FLAGS })];
     assert.deepEqual(summarize(await plan([], held, PRUNE_ALL)), ["skip a", "skip b"]);

@@ -21,7 +21,7 @@ async function createToken(Name: string, Rules: string): Promise<string> {
   return (await json("PUT acl/token", { Policies: [{ Name }] })).SecretID;
 }
 
-describe("an option for the behavior of 0.6.0 [slow]", () => {
+describe("complete exports and remembered maintenance modes [slow]", () => {
   useAclAgent();
 
   it("fails an export that is empty or lacks hidden keys", async () => {
@@ -44,30 +44,6 @@ describe("an option for the behavior of 0.6.0 [slow]", () => {
       );
     }
     assert.equal((await run("kv export -require-complete -allow-incomplete cfg/")).code, 1);
-  });
-
-  it("undoes an apply despite later puts, unless one of them wrote its keys", async () => {
-    using client = connect();
-    for (const value of [1, 2]) await print("kv apply -yes u/ -", `a: ${value}\nb: ${value}`);
-    for (let beat = 0; beat < 30; beat++) await client.kv.put("u/heartbeat", String(beat));
-    assert.equal((await run("kv undo -yes u/")).code, 1);
-    await print("kv undo -yes -skip-puts u/");
-    assert.equal(await print("kv get -recurse u/"), "u/a:1\nu/b:1\nu/heartbeat:29\n");
-    await client.kv.put("u/a", "3");
-    assert.equal((await run("kv undo -yes -skip-puts u/")).code, 2);
-    assert.equal(await print("kv get u/b"), "1\n");
-    await client.kv.put("puts/a", "1");
-    assert.match((await run("kv undo -yes -skip-puts puts/")).err, /no bulk write or delete/);
-  });
-
-  it("keeps a key's lifetime through an apply", async () => {
-    using client = connect();
-    await print("kv put -expires-after=1h app/debug false");
-    assert.equal((await run("kv apply -check app/ -", "debug: false")).code, 2);
-    await print("kv apply -check -keep-lifetimes app/ -", "debug: false");
-    await print("kv apply -yes -keep-lifetimes app/ -", "debug: true");
-    assert.equal(await print("kv get app/debug"), "true\n");
-    assert.notEqual(await client.kv.expiry("app/debug"), undefined);
   });
 
   async function leaveInMaintenance(Name: string): Promise<void> {

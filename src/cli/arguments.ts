@@ -59,7 +59,7 @@ export function describeMisplacedArguments(
     if (!isOption(word)) return [];
     const rule = `The option ${omitValue(word)} must come before the arguments.`;
     if (rest.length > maxCount) return [rule];
-    return [`${rule} It is used as an argument. If you mean that, put -- before the arguments.`];
+    return [`${rule} To use it as an argument, put -- before the arguments.`];
   });
   const stray = rest[maxCount];
   // A word that follows a late option may be that option's value.

@@ -8,9 +8,11 @@ import {
   type ParsedFlags,
   parseFlags,
 } from "./flags.ts";
-import { dropUnknownFormat, hasUnknownFormat, LENIENT_FORMAT_FLAG } from "./json-format.ts";
-import { isStrictCommand, toleratesStrayArguments } from "./lenient-commands.ts";
+import { describeUnknownFormat, PRETTY_FORMAT_FLAG } from "./json-format.ts";
 import { compareFlagsByName, formatFlagList, formatHelpText } from "./usage.ts";
+
+/** The commands and groups in which an overridden option could leave wrong permissions in place. */
+const ACCESS_COMMANDS = /^(acl|login|logout)( |$)/;
 
 /** Signals that stop a long-running command. */
 export type InterruptSignal = "SIGINT" | "SIGTERM" | "SIGQUIT" | "SIGHUP";
@@ -106,9 +108,7 @@ export async function runCommand(
     terminal.error(dropped);
     return command.flagErrorExitCode ?? 1;
   }
-  let flags = new FlagSet(parsed);
-  if (own.includes(LENIENT_FORMAT_FLAG)) flags = dropUnknownFormat(flags, terminal.error);
-  return command.run(flags, terminal);
+  return command.run(new FlagSet(parsed), terminal);
 }
 
 /** Returns an error message if the command refuses an option that it would have to ignore. */
@@ -117,11 +117,10 @@ function describeDroppedOption(command: Command, parsed: ParsedFlags): string | 
   const flags = new FlagSet(parsed);
   const refused = command.refusedFlags?.find((flag) => flags.bool(flag) || flags.string(flag));
   if (refused !== undefined) return `The option -${refused} does not apply to ${name}. Omit it`;
-  if (!isStrictCommand(name)) return undefined;
   const [repeated] = parsed.overriding ?? [];
-  if (repeated !== undefined)
+  if (repeated !== undefined && ACCESS_COMMANDS.test(name))
     return `The option -${repeated} takes one value. Specify it only once`;
-  return hasUnknownFormat(flags) ? "The option -format must be pretty or json" : undefined;
+  return command.flags?.includes(PRETTY_FORMAT_FLAG) ? describeUnknownFormat(flags) : undefined;
 }
 
 /** Reports missing or stray arguments and late options. Returns whether the command may run. */
@@ -145,17 +144,11 @@ function checkArguments(command: Command, parsed: ParsedFlags, terminal: Termina
   const hidesStray = messages.hidesStray?.(new FlagSet(parsed), terminal);
   const misplaced = describeMisplacedArguments(syntax, [...api, ...flags], parsed, hidesStray);
   if (parsed.rest.length <= syntax.maxCount) {
-    const isRefused = misplaced.length > 0 && isStrictCommand(syntax.name);
-    for (const sentence of misplaced) terminal.error(isRefused ? sentence : `Warning: ${sentence}`);
-    return !isRefused;
+    for (const sentence of misplaced) terminal.error(sentence);
+    return misplaced.length === 0;
   }
 
   const advice = messages.advice === undefined ? [] : [messages.advice];
-  if (toleratesStrayArguments(syntax.name)) {
-    const effect = "The command runs without the extra words.";
-    terminal.error(["Warning:", ...misplaced, effect, ...advice].join(" "));
-    return true;
-  }
   printError(messages.formatTooMany?.(parsed.rest) ?? formatTooMany(syntax, parsed.rest.length));
   terminal.error([...misplaced, ...advice].join(" "));
   return false;

@@ -8,8 +8,8 @@ export const JSON_FORMAT_FLAG: FlagSpec = {
   help: "Output format: table (default) or json.",
 };
 
-/** The same flag for the commands that warn of an unknown format, unless they are strict. */
-export const LENIENT_FORMAT_FLAG: FlagSpec = {
+/** The same flag for the commands whose default output is not a table. */
+export const PRETTY_FORMAT_FLAG: FlagSpec = {
   ...JSON_FORMAT_FLAG,
   help: "Output format: pretty (default) or json.",
 };
@@ -24,12 +24,8 @@ export function wantsJson(flags: FlagSet): boolean {
   return format === "json";
 }
 
-export function hasUnknownFormat(flags: FlagSet): boolean {
-  return !FORMATS.includes(flags.string("format") || "table");
-}
-
-export function dropUnknownFormat(flags: FlagSet, warn: (line: string) => void): FlagSet {
-  if (!hasUnknownFormat(flags)) return flags;
-  warn("Warning: ignoring --format, which must be pretty or json");
-  return flags.without("format");
+/** Returns an error message if `PRETTY_FORMAT_FLAG` names an unknown format. */
+export function describeUnknownFormat(flags: FlagSet): string | undefined {
+  const isKnown = FORMATS.includes(flags.string("format") || "pretty");
+  return isKnown ? undefined : "The option -format must be pretty or json";
 }

@@ -1,26 +1,24 @@
 // Checks for callers without type checks, whose misspelled fields would otherwise be ignored.
 import { emitWarning } from "../../lib/platform/dial/index.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
 
 /** Bounds the memory of a program that passes arbitrary objects. */
 const MAX_WARNINGS = 100;
 const emittedWarnings = new Set<string>();
 
-/** Lists the fields of `value` that are set and are not among `known`. */
-export function listUnknownFields(value: object, known: readonly string[]): readonly string[] {
-  return Object.entries(value).flatMap(([name, field]) =>
-    field === undefined || known.includes(name) ? [] : name,
-  );
-}
-
-/** Warns of fields that `subject` ignores. Earlier versions accepted them, so they are no error. */
-export function warnOfUnknownFields(
+/** Throws `BadRequestError` if `value` sets a field that is not among `known`. */
+export function rejectUnknownFields(
   subject: string,
   value: object,
   known: readonly string[],
 ): void {
-  const unknown = listUnknownFields(value, known);
+  const unknown = Object.entries(value).flatMap(([name, field]) =>
+    field === undefined || known.includes(name) ? [] : name,
+  );
   if (unknown.length > 0)
-    warnOnce(`${subject} ignores ${unknown.join(", ")}. It takes ${known.join(", ")}`);
+    throw new BadRequestError(
+      `${subject} does not take ${unknown.join(", ")}. It takes ${known.join(", ")}`,
+    );
 }
 
 /** Emits a process warning, unless the same one was emitted before. */

@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { warnOfUnknownFields } from "./arguments.ts";
+import { rejectUnknownFields } from "./arguments.ts";
 import type { CallOptions, Client } from "./client.ts";
 
 /** A service on a machine that has no agent. */
@@ -41,7 +41,7 @@ export async function registerExternalService(
   service: ExternalService,
   options: CallOptions = {},
 ): Promise<string> {
-  warnOfUnknownFields("An external service", service, FIELDS);
+  rejectUnknownFields("An external service", service, FIELDS);
   const { Name, Address, Port, Tags, Check = {} } = service;
   if (!Name || !Address || !(Port >= 1 && Port <= 65_535))
     throw new BadRequestError(

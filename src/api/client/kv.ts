@@ -3,7 +3,7 @@ import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { asString, isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
-import { warnOfUnknownFields } from "./arguments.ts";
+import { rejectUnknownFields } from "./arguments.ts";
 import {
   type Answer,
   type CallOptions,
@@ -206,8 +206,8 @@ export class KvClient {
   #buildWriteOptions(query: Query, options: KvWriteOptions): CallOptions {
     const { signal, timeoutMs, datacenter, recurse, expiresAfter, idempotencyKey, ...rest } =
       query as Query & KvWriteOptions;
-    warnOfUnknownFields("The query of a write", rest, [...WRITE_PARAMETERS, ...LIFETIME_NAMES]);
-    warnOfUnknownFields("The last argument of a write", options, WRITE_OPTIONS);
+    rejectUnknownFields("The query of a write", rest, [...WRITE_PARAMETERS, ...LIFETIME_NAMES]);
+    rejectUnknownFields("The last argument of a write", options, WRITE_OPTIONS);
     // The API recurses if the parameter is present, whatever its value.
     const isRecursive = recurse === "" || (Boolean(recurse) && !/^(0|false)$/i.test(`${recurse}`));
     const { cas, datacenter: dc = datacenter } = options as Query;
@@ -226,7 +226,7 @@ export class KvClient {
     query: Query,
     callOptions: KvCallOptions,
   ): AsyncGenerator<readonly JsonValue[]> {
-    warnOfUnknownFields("A stream of keys", callOptions, CALL_OPTIONS);
+    rejectUnknownFields("A stream of keys", callOptions, CALL_OPTIONS);
     const dc = callOptions.datacenter;
     const options = { ...callOptions, query: { ...query, dc, ...this.#client.readQuery } };
     const path = buildKvUrlPath(prefix);
@@ -283,7 +283,7 @@ export class KvClient {
   }
 
   #sendRead(key: string, query: Query, options: KvReadOptions): Promise<Answer> {
-    warnOfUnknownFields("A read of keys", options, READ_OPTIONS);
+    rejectUnknownFields("A read of keys", options, READ_OPTIONS);
     const { index, wait, datacenter, signal, timeoutMs } = options;
     const consistent = options.consistent === true;
     const stale = !consistent && (options.stale ?? "stale" in this.#client.readQuery);

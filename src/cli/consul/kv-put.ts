@@ -60,7 +60,8 @@ export const kvPutCommand: Command = {
     if ((flags.bool("acquire") || flags.bool("release")) && flags.string("session") === "") {
       return failCommand(terminal, "Error! Missing -session (required with -acquire and -release)");
     }
-    warnOfIgnoredConditions(flags, terminal);
+    const ignored = describeIgnoredCondition(flags);
+    if (ignored !== undefined) return failCommand(terminal, `Error! ${ignored}`);
     let value: Buffer;
     try {
       value = await readValue(data, flags, terminal);
@@ -102,14 +103,14 @@ async function wasPermanent(client: Client, key: string, index: number): Promise
   return before !== undefined && before.expiresAfterMs === undefined;
 }
 
-/** Warns of the conditions that Consul accepts but does not apply to the write. */
-function warnOfIgnoredConditions(flags: FlagSet, terminal: Terminal): void {
-  const [condition, ...others] = ["cas", "acquire", "release"].filter((name) => flags.bool(name));
-  for (const name of others) terminal.error(`Warning: -${name} has no effect with -${condition}`);
-  if (flags.has("modify-index") && !flags.bool("cas"))
-    terminal.error("Warning: -modify-index has no effect without -cas");
-  if (flags.has("session") && !flags.bool("acquire") && !flags.bool("release"))
-    terminal.error("Warning: -session has no effect without -acquire or -release");
+/** Returns an error message for a condition that the write would not apply. */
+function describeIgnoredCondition(flags: FlagSet): string | undefined {
+  const [condition, other] = ["cas", "acquire", "release"].filter((name) => flags.bool(name));
+  if (other !== undefined) return `Cannot combine -${condition} with -${other}`;
+  if (flags.has("modify-index") && condition !== "cas") return "-modify-index requires -cas";
+  if (flags.has("session") && condition !== "acquire" && condition !== "release")
+    return "-session requires -acquire or -release";
+  return undefined;
 }
 
 async function readValue(data: string, flags: FlagSet, terminal: Terminal): Promise<Buffer> {

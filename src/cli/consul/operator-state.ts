@@ -2,7 +2,7 @@ import { asJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, printResult, runWithClient, withApiClient } from "../command-helpers.ts";
-import { JSON_FORMAT_FLAG, LENIENT_FORMAT_FLAG } from "../json-format.ts";
+import { JSON_FORMAT_FLAG, PRETTY_FORMAT_FLAG } from "../json-format.ts";
 import { formatColumns } from "../table.ts";
 import { toDisplayText } from "./acl/format.ts";
 
@@ -10,7 +10,7 @@ export const autopilotStateCommand: Command = {
   usage: "operator autopilot state [options]",
   help: "Shows the leader, the voters and the health of each server.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  flags: [LENIENT_FORMAT_FLAG],
+  flags: [PRETTY_FORMAT_FLAG],
   run: runWithClient("Error querying Autopilot state", async (client, flags, terminal) => {
     const query = client.readQuery;
     const state = await client.json("GET", "/v1/operator/autopilot/state", { query });

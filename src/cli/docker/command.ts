@@ -71,6 +71,7 @@ export async function runDockerCommand(
       for (const sentence of misplaced) terminal.error(`\n${sentence}`);
       return 1;
     }
+    // As in Docker, a word after the image belongs to the container, even if it is also an option.
     for (const sentence of misplaced) terminal.error(`Warning: ${sentence}`);
     const flags = new FlagSet(parsed);
     const socket = flags.string("engine-api", getEnvVariable(terminal.env, "ENGINE_API") ?? "");

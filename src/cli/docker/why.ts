@@ -6,7 +6,7 @@ import type {
   WorkloadExplainResponse,
 } from "../../model/workload/index.ts";
 import { escapeToSingleLine } from "../escape.ts";
-import { dropUnknownFormat, LENIENT_FORMAT_FLAG, wantsJson } from "../json-format.ts";
+import { PRETTY_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import type { DockerCommand } from "./command.ts";
 import { formatHumanDuration } from "./display.ts";
 import { EngineResponseError } from "./engine-api.ts";
@@ -20,7 +20,7 @@ export const whyCommand: DockerCommand = {
   usage: "why [OPTIONS] SERVICE[:PORT]|TASK|NODE",
   help: "Explains task placement, why tasks are not running, and where ports are routed\n\n    $ kvorum why web       all tasks of the service, or its instances and recent events\n    $ kvorum why web.2     a single task\n    $ kvorum why shop/web  a Kubernetes workload, as NAMESPACE/NAME\n    $ kvorum why node-3    the tasks on a node\n    $ kvorum why web:8080  where this node routes connections to port 8080\n    $ kvorum why :8080     the same, for whichever service publishes the port",
   flags: [
-    LENIENT_FORMAT_FLAG,
+    PRETTY_FORMAT_FLAG,
     {
       name: "kind",
       kind: "string",
@@ -29,6 +29,7 @@ export const whyCommand: DockerCommand = {
     },
   ],
   async execute({ args: [name = ""], api, flags, terminal }) {
+    const isJson = wantsJson(flags);
     const kind = flags.string("kind");
     const [, service = "", port] = /^(.*):(\d+)$/.exec(name) ?? [];
     const subject =
@@ -51,7 +52,7 @@ export const whyCommand: DockerCommand = {
       explanation.kind === "catalog-service"
         ? catalog.formatCatalogExplanation(explanation)
         : formatExplanation(explanation, realClock.wall());
-    if (wantsJson(dropUnknownFormat(flags, terminal.error)))
+    if (isJson)
       terminal.print(JSON.stringify(explanation, undefined, 2));
     else for (const line of lines) terminal.print(escapeToSingleLine(line));
     return 0;

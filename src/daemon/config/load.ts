@@ -205,10 +205,12 @@ async function readFile(
   isNamed: boolean,
 ): Promise<readonly ConfigSource[]> {
   const chosen = format ?? formatFromExtension(isNamed ? path.toLowerCase() : path);
-  if (chosen === undefined && !(isNamed && bodies)) {
+  if (chosen === undefined && !isNamed) {
     skipped.push(path);
     return [];
   }
+  if (chosen === undefined && !bodies)
+    throw new ConfigError(`config: ${path} must end in .hcl or .json, or -config-format must be set`);
   const content = await files.read(path);
   if (content.length > MAX_CONFIG_FILE_BYTES)
     throw new ConfigError(`config: ${path} is larger than ${MAX_CONFIG_FILE_BYTES} bytes`);

@@ -5,7 +5,7 @@ import {
   decodeKvPair,
   type FeedRequest,
   type KvPair,
-  warnOfUnknownFields,
+  rejectUnknownFields,
 } from "../../api/client/index.ts";
 import { asJsonObject, asString, type JsonValue } from "../../lib/util/json.ts";
 import type { ServiceHealth } from "./apis/types.ts";
@@ -59,7 +59,7 @@ export function createFeed(
   subject: Pick<FeedRequest, "kind" | "name" | "readsAhead" | "getRequiredKeys">,
   options: KeyChangeOptions,
 ): ChangeFeed {
-  warnOfUnknownFields("A watch", options, subject.kind === "kv" ? KEY_OPTIONS : OPTIONS);
+  rejectUnknownFields("A watch", options, subject.kind === "kv" ? KEY_OPTIONS : OPTIONS);
   const { index, epoch, stream, previous, expiry, stale = "stale" in client.readQuery } = options;
   const query = { dc: options.datacenter, stale, previous, expiry };
   const onError = createErrorReporter(subject.name, options.onError);

@@ -7,7 +7,7 @@ import {
   Client as HttpClient,
   KvClient,
   type KvPair,
-  warnOfUnknownFields,
+  rejectUnknownFields,
 } from "../../api/client/index.ts";
 import { emitWarning } from "../../lib/platform/dial/index.ts";
 import { decodeText } from "../../lib/util/encoding/text-file.ts";
@@ -93,7 +93,7 @@ export class Client extends HttpClient {
 
   /** Throws `KvorumError` with code `config` if the address is invalid. */
   constructor(options: ClientOptions & { readonly tokenFile?: string } = {}) {
-    warnOfUnknownFields("Client", options, OPTIONS);
+    rejectUnknownFields("Client", options, OPTIONS);
     const { tokenFile, ...rest } = options;
     const usesFile = tokenFile && rest.token === undefined;
     super(usesFile ? { ...rest, token: "" } : rest);

@@ -1,6 +1,6 @@
 import type { Server as HttpServer, ServerResponse } from "node:http";
 import type { Server } from "node:net";
-import { sleepUnlessAborted, warnOfUnknownFields } from "../../api/client/index.ts";
+import { sleepUnlessAborted, rejectUnknownFields } from "../../api/client/index.ts";
 import { createTimeoutSignal, stopListening, Timer } from "../../lib/platform/dial/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 
@@ -25,7 +25,7 @@ export async function drainServer(
   options: DrainOptions,
   leaveCatalog: (deadline: AbortSignal) => Promise<void>,
 ): Promise<boolean> {
-  warnOfUnknownFields("drain", options, ["delayMs", "closeTimeoutMs"]);
+  rejectUnknownFields("drain", options, ["delayMs", "closeTimeoutMs"]);
   const { delayMs = DEFAULT_DELAY_MS, closeTimeoutMs = DEFAULT_CLOSE_TIMEOUT_MS } = options;
   if (!(delayMs >= 0 && closeTimeoutMs >= 0))
     throw new BadRequestError("delayMs and closeTimeoutMs must be numbers of milliseconds");

@@ -3,7 +3,7 @@ import {
   type Client,
   LockBusyError,
   loadClock,
-  warnOfUnknownFields,
+  rejectUnknownFields,
 } from "../../api/client/index.ts";
 import { combineSignals } from "../../lib/util/async/abort.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
@@ -77,7 +77,7 @@ export async function lockKey(
   lockOptions: LockOptions,
   mode: { readonly waits?: boolean } = {},
 ): Promise<FencedLock> {
-  warnOfUnknownFields("A lock or election", lockOptions, [
+  rejectUnknownFields("A lock or election", lockOptions, [
     "signal",
     "value",
     "limit",

@@ -6,7 +6,7 @@ import {
   normalizeFieldCase,
   StatusError,
   sleepUnlessAborted,
-  warnOfUnknownFields,
+  rejectUnknownFields,
 } from "../../api/client/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { AddedMethods } from "./added-members.ts";
@@ -87,7 +87,7 @@ export async function registerWithHeartbeat(
   service: RegistrationDefinition,
   options: RegistrationOptions,
 ): Promise<ServiceRegistration> {
-  warnOfUnknownFields("register", options, [
+  rejectUnknownFields("register", options, [
     "signal",
     "ttlMs",
     "check",

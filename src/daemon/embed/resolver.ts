@@ -3,7 +3,7 @@ import {
   Client,
   loadClock,
   type MonotonicClock,
-  warnOfUnknownFields,
+  rejectUnknownFields,
 } from "../../api/client/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
@@ -133,7 +133,7 @@ export async function resolveService(
   name: string,
   options: ResolverOptions,
 ): Promise<ServiceResolver> {
-  warnOfUnknownFields("A resolver", options, OPTIONS);
+  rejectUnknownFields("A resolver", options, OPTIONS);
   validateRetryOptions(options);
   if (![undefined, "http", "https"].includes(options.scheme))
     throw new BadRequestError(`scheme must be "http" or "https", not "${options.scheme}"`);

@@ -12,7 +12,7 @@ import {
   isTransient,
   runBlockingQuery,
   sleepUnlessAborted,
-  warnOfUnknownFields,
+  rejectUnknownFields,
   warnOnce,
 } from "../../api/client/index.ts";
 import { emitWarning } from "../../lib/platform/dial/index.ts";
@@ -67,7 +67,7 @@ export async function* watchQuery<T>(
   options: WatchOptions,
   decode: (value: JsonValue) => T,
 ): AsyncGenerator<T, void, undefined> {
-  warnOfUnknownFields("A watch", options, ["signal", "onError"]);
+  rejectUnknownFields("A watch", options, ["signal", "onError"]);
   const { signal = new AbortController().signal, onError } = options;
   const from = new WatchParameters({ ...request });
   const plan = parseWatchPlan(from, parseCommonWatchParams(from));

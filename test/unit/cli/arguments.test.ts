@@ -3,7 +3,6 @@ import { describe, it } from "node:test";
 import { parseUsage } from "../../../src/cli/arguments.ts";
 import { runCommand, type Terminal } from "../../../src/cli/command.ts";
 import { runDockerCommand } from "../../../src/cli/docker/command.ts";
-import { toleratesStrayArguments } from "../../../src/cli/lenient-commands.ts";
 import { kvorum, listCommands, ScriptedAgent } from "./support.ts";
 
 const ALL_COMMANDS = new Map(listCommands());
@@ -56,7 +55,7 @@ describe("the arguments of every command", () => {
       if (!Number.isFinite(maxCount)) continue;
       const { hasRun, err } = await parse(name, [...createArguments(maxCount), "stray"]);
       assert.match(err, /Unexpected argument "stray"/, name);
-      assert.equal(hasRun, toleratesStrayArguments(name), name);
+      assert.equal(hasRun, false, name);
     }
   });
 
@@ -68,29 +67,27 @@ describe("the arguments of every command", () => {
       if (parsesOptionsAnywhere || programIndex === 0) continue;
       const option = `--${command.flags?.[0]?.name ?? "help"}`;
       const args = createArguments(programIndex ?? Math.max(required.length, 1));
-      const { err } = await parse(name, [...args, option]);
+      const { hasRun, err } = await parse(name, [...args, option]);
+      // Docker passes such a word to the container.
+      if (!("execute" in command)) assert.equal(hasRun, false, name);
       assert(err.includes(`The option ${option} must come before the arguments.`), name);
     }
   });
 });
 
 describe("misplaced arguments", () => {
-  it("warns that maint applies to the whole node despite a service's name", async () => {
-    await using agent = await ScriptedAgent.start([
-      { request: "PUT /v1/agent/maintenance?enable=false" },
-    ]);
-    const { code, out, err } = await kvorum(["maint", "-disable", "web"], agent);
-    assert.deepEqual([code, out], [0, "Node maintenance is now disabled\n"]);
-    assert.match(err, /^Warning: Unexpected argument "web"\..* whole node .*-service=ID\.\n$/);
+  it("refuses maint with a service's name, which would apply to the whole node", async () => {
+    await using agent = await ScriptedAgent.start([]);
+    const { code, err } = await kvorum(["maint", "-enable", "web"], agent);
+    assert.deepEqual([code, agent.requests], [1, []]);
+    assert.match(err, /Unexpected argument "web"\..* whole node .*-service=ID\.\n$/);
   });
 
-  it("warns when kv put stores a late option as the value", async () => {
-    await using agent = await ScriptedAgent.start([
-      { request: "PUT /v1/kv/a", body: "-expires-after=1m", answer: "true" },
-    ]);
+  it("refuses to store a late option as the value of a key", async () => {
+    await using agent = await ScriptedAgent.start([]);
     const { code, err } = await kvorum(["kv", "put", "a", "-expires-after=1m"], agent);
-    assert.equal(code, 0);
-    assert.match(err, /^Warning: The option -expires-after must .* used as an argument/);
+    assert.deepEqual([code, agent.requests], [1, []]);
+    assert.match(err, /^The option -expires-after must .* put -- before the arguments/);
   });
 
   it("names a late option without its value", async () => {
@@ -102,12 +99,12 @@ describe("misplaced arguments", () => {
 
   it("escapes control characters in a stray argument", async () => {
     const { err } = await parse("members", ["\u001b[2J\u009b\n"]);
-    assert.match(err, /^Warning: \P{Cc}+$/u);
+    assert.match(err, /^Too many .*\nUnexpected argument \P{Cc}+$/u);
   });
 
-  it("warns of an argument that a flag overrides", async () => {
+  it("refuses an argument that a flag overrides", async () => {
     const { err } = await parse("operator raft add-peer", ["-address=a:1", "b:1"]);
-    assert.match(err, /^Warning: Unexpected argument "b:1"/);
+    assert.match(err, /^Too many .*\nUnexpected argument "b:1"/);
   });
 
   for (const [name, line] of [

@@ -572,12 +572,17 @@ describe("kv apply, import, restore and undo [slow]", () => {
     assert.equal(await print("get -recurse sib"), "sib-dev/a:1\nsib/a:1\n");
   });
 
-  it("warns of each condition that a put ignores", async () => {
-    const { code, err } = await run("put -modify-index=1 -session=s plain 1");
-    assert.equal(code, 0);
-    assert.match(err, /-modify-index has no effect.*-session has no effect/s);
-    const both = await run("put -cas -modify-index=1 -acquire -session=s plain 1");
-    assert.match(both.err, /-acquire has no effect with -cas/);
+  it("refuses a put with a condition that it would ignore", async () => {
+    for (const [options, message] of [
+      ["-modify-index=1", /-modify-index requires -cas/],
+      ["-session=s", /-session requires -acquire or -release/],
+      ["-cas -modify-index=1 -acquire -session=s", /Cannot combine -cas with -acquire/],
+    ] as const) {
+      const { code, err } = await run(`put ${options} unwritten 1`);
+      assert.equal(code, 1);
+      assert.match(err, message);
+    }
+    assert.match((await run("get unwritten")).err, /No key exists/);
   });
 
   it("undoes only the last apply if its final transaction wrote outside the retained prefix", async () => {

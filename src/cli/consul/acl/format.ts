@@ -7,11 +7,11 @@ import {
 } from "../../../lib/util/json.ts";
 import { type CommandContext, printResult } from "../../command-helpers.ts";
 import type { FlagSpec } from "../../flags.ts";
-import { LENIENT_FORMAT_FLAG } from "../../json-format.ts";
+import { PRETTY_FORMAT_FLAG } from "../../json-format.ts";
 
 /** Flags that control the output format of ACL resources. */
 export const OUTPUT_FLAGS: readonly FlagSpec[] = [
-  LENIENT_FORMAT_FLAG,
+  PRETTY_FORMAT_FLAG,
   { name: "meta", kind: "bool", help: "Also prints the content hash and Raft indexes." },
 ];
 

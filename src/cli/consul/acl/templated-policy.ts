@@ -2,7 +2,7 @@ import { asJsonObject, writeJson } from "../../../lib/util/json.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, printResult, runWithClient, withApiClient } from "../../command-helpers.ts";
 import type { FlagSpec } from "../../flags.ts";
-import { LENIENT_FORMAT_FLAG } from "../../json-format.ts";
+import { PRETTY_FORMAT_FLAG } from "../../json-format.ts";
 import { type AclResourceLayout, OUTPUT_FLAGS, printAclResource, toDisplayText } from "./format.ts";
 import {
   readTemplateVariables,
@@ -37,7 +37,7 @@ export const templatedPolicyListCommand: Command = {
   usage: "acl templated-policy list [options]",
   help: "Lists the policy templates.",
   api: ACL_API_FLAGS,
-  flags: [LENIENT_FORMAT_FLAG],
+  flags: [PRETTY_FORMAT_FLAG],
   run: runWithClient(
     "Failed to retrieve the templated policies list",
     async (client, flags, terminal) => {
@@ -69,7 +69,7 @@ export const templatedPolicyPreviewCommand: Command = {
   usage: "acl templated-policy preview -name NAME [options]",
   help: "Prints the policy that a template generates.\n\n    $ kvorum acl templated-policy preview -name builtin/service -var name:web",
   api: ACL_API_FLAGS,
-  flags: [NAME_FLAG, TEMPLATE_VARIABLE_FLAG, LENIENT_FORMAT_FLAG],
+  flags: [NAME_FLAG, TEMPLATE_VARIABLE_FLAG, PRETTY_FORMAT_FLAG],
   async run(flags, terminal) {
     if (flags.string("name") === "") return failCommand(terminal, MISSING_NAME);
     const error = validateTemplateVariable(flags);

@@ -6,7 +6,7 @@ import {
   createStatusError,
   type Indexed,
   type Query,
-  warnOfUnknownFields,
+  rejectUnknownFields,
 } from "../../../api/client/index.ts";
 import { parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
@@ -47,7 +47,7 @@ export interface ApiRequest {
   readonly otherStatuses?: readonly number[];
   /** Set for requests that keep a session or a registration alive. */
   readonly urgent?: boolean;
-  /** Set if the body gives a key a lifetime, which an older agent must not ignore. */
+  /** Set if the body gives a key a lifetime, which Consul would ignore. */
   readonly hasLifetime?: boolean;
 }
 
@@ -83,14 +83,14 @@ export async function send<T>(
 const READ_OPTIONS = ["signal", "timeoutMs", "index", "wait", "stale", "consistent", "datacenter"];
 
 /** Sends a GET request that supports consistency modes, filters and blocking. */
-export function read<T>(
+export async function read<T>(
   client: Client,
   path: string,
   options: ReadOptions,
   query: Query = {},
 ): Promise<Indexed<T>> {
   const { index, wait, consistent, filter, datacenter } = options;
-  warnOfUnknownFields(`A read of ${path.split("/", 4).join("/")}`, options, [
+  rejectUnknownFields(`A read of ${path.split("/", 4).join("/")}`, options, [
     ...READ_OPTIONS,
     ...(/^\/v1\/(catalog|health)\//.test(path) ? ["filter"] : []),
     ...Object.keys(query).map((name) => (name === "tag" ? "tags" : name)),

@@ -3,9 +3,8 @@ import {
   decodeKvPair,
   type KvPair,
   type KvWriteOptions,
-  listUnknownFields,
   toBytes,
-  warnOfUnknownFields,
+  rejectUnknownFields,
   warnOnce,
 } from "../../../api/client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
@@ -47,7 +46,6 @@ interface TransactionResponse {
 
 const ROLLED_BACK_STATUS = 409;
 const OPERATION_FIELDS = ["verb", "key", "value", "flags", "index", "session", "expiresAfter"];
-const WRITE_VERBS = ["set", "cas", "lock", "unlock"];
 
 /** Applies all operations or none. A failed condition is a result, not an error. */
 export async function runTransaction(
@@ -55,7 +53,7 @@ export async function runTransaction(
   operations: readonly KvOperation[],
   options: KvWriteOptions,
 ): Promise<TransactionResult> {
-  warnOfUnknownFields("A transaction", options, [
+  rejectUnknownFields("A transaction", options, [
     "signal",
     "timeoutMs",
     "datacenter",
@@ -71,7 +69,7 @@ export async function runTransaction(
   const errors = (Errors ?? []).map(({ OpIndex, What }) => ({ operation: OpIndex, message: What }));
   if (errors.length > 0) return { committed: false, errors };
   const entries = (Results ?? []).map(({ KV }) => decodeKvPair(KV));
-  // Existing programs compare and serialize the result, so the index stays out of both.
+  // Programs compare and serialize the result, so the index stays out of both.
   return Object.defineProperty({ committed: true, entries }, "index", { value: index });
 }
 
@@ -86,12 +84,9 @@ function validateOperation(operation: KvOperation, position: number): void {
     throw new BadRequestError(`${subject} needs a key. For a tree, key is the prefix`);
   if (operation.verb === "check-session" && typeof operation.session !== "string")
     throw new BadRequestError(`${subject} needs a session`);
-  const [unknown] = listUnknownFields(operation, OPERATION_FIELDS);
-  if (unknown !== undefined && WRITE_VERBS.includes(operation.verb) && !("value" in operation))
-    throw new BadRequestError(`${subject} has no value, and the unknown field ${unknown}`);
+  rejectUnknownFields(subject, operation, OPERATION_FIELDS);
   if (operation.key.startsWith("/"))
     warnOnce("A key that begins with a slash can be read only by a transaction. Omit the slash");
-  warnOfUnknownFields("A step of a transaction", operation, OPERATION_FIELDS);
 }
 
 function encodeOperation(operation: KvOperation, position: number): object {

@@ -1,4 +1,4 @@
-import { warnOfUnknownFields } from "../../../api/client/index.ts";
+import { rejectUnknownFields } from "../../../api/client/index.ts";
 import { combineSignals } from "../../../lib/util/async/abort.ts";
 import { asPromise } from "../../../lib/util/async/maybe-async.ts";
 import {
@@ -27,7 +27,7 @@ export async function callService<I, T>(
   attempt: (instance: I, signal: AbortSignal) => T | Promise<T>,
   options: ServiceCallOptions,
 ): Promise<T> {
-  warnOfUnknownFields("A call of a service", options, OPTIONS);
+  rejectUnknownFields("A call of a service", options, OPTIONS);
   const signal = createCallSignal(options);
   const isIdempotent = Boolean(options.idempotent);
   const send = (instance: I, discarded: AbortSignal): Promise<T> =>

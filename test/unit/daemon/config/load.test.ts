@@ -104,17 +104,16 @@ describe("loadConfig", () => {
     assert.deepEqual(config.nodeMeta, { ["__proto__"]: "2", constructor: "1" });
   });
 
-  it("loads a file with any extension if the format is set, and otherwise warns and skips it", async () => {
+  it("loads a file with any extension if the format is set, and otherwise refuses it", async () => {
     const files = { ...BASE, conf: 'node_name = "x"' };
     assert.equal(
       (await load({ flags: { "config-file": ["conf"], "config-format": "hcl", dev: true }, files }))
         .nodeName,
       "x",
     );
-    const config = await load({ flags: { "config-file": ["a.json", "conf"] }, files });
-    assert.deepEqual(config.warnings, [
-      "skipping file conf, extension must be .hcl or .json, or config format must be set",
-    ]);
+    await assert.rejects(load({ flags: { "config-file": ["a.json", "conf"] }, files }), {
+      message: /conf must end in \.hcl or \.json/,
+    });
   });
 
   it("returns a deeply frozen configuration", async () => {

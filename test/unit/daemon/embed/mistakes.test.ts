@@ -71,14 +71,14 @@ describe("the typed client, when a program makes a mistake", () => {
     }
   });
 
-  it("warns once of each option that is ignored", async (t) => {
-    const warnings = recordWarnings(t);
-    using _other = new Client({ host: "consul", secure: true } as never);
-    for (const name of ["a", "b"]) await client.health.service(name, { tag: "x" } as never);
-    await client.sessions.list({ filter: 'Name == "a"' });
+  it("refuses each option that it would ignore", async () => {
+    const refusal = (names: string) => ({ code: "bad-request", message: RegExp(`take ${names}\\.`) });
+    assert.throws(() => new Client({ host: "a", secure: true } as never), refusal("host, secure"));
+    await assert.rejects(client.health.service("a", { tag: "x" } as never), refusal("tag"));
+    await assert.rejects(client.sessions.list({ filter: 'Name == "a"' }), refusal("filter"));
+    await assert.rejects(client.kv.put("kept", "new", { modifyIndex: 1 }), refusal("modifyIndex"));
+    assert.equal((await client.kv.get("kept")).value?.value.toString(), "value");
     await client.health.service("a", { tags: ["x"], passing: true, stale: true });
-    const ignored = warnings.map((warning) => /ignores (.*?)\./.exec(warning)?.[1]);
-    assert.deepEqual(ignored, ["host, secure", "tag", "filter"]);
   });
 
   it("applies a call's own datacenter, timeout and signal", async () => {

@@ -45,14 +45,11 @@ export const eventsCommand: Command = {
     const isJson = wantsJson(flags);
     const key = flags.string("key") || undefined;
     const defaultKinds = JOURNAL_EVENT_KINDS.filter(
-      (kind) => kind !== "instance" && (kind === "key") === (key !== undefined),
+      (kind) => (kind === "key") === (key !== undefined),
     );
     const query = {
       key,
       kind: flags.string("kind", defaultKinds.join()),
-      // Instance events are requested with a separate parameter, because older agents reject an
-      // unknown `kind` but ignore an unknown parameter.
-      instances: key === undefined && flags.string("kind") === "" ? "1" : undefined,
       service: flags.string("service") || undefined,
       limit: flags.string("limit", String(DEFAULT_LIMIT)),
     };

@@ -69,7 +69,7 @@ export async function fetchReadAccess(
     if (access["MissingPermission"]) return "none";
     return access["PartlyDenied"] === true ? "some" : "all";
   } catch (error) {
-    // Consul and older agents lack the route, and a proxy can answer it with a web page.
+    // Consul lacks the route, and a proxy can answer it with a web page.
     if (!(isRefusal(error) || error instanceof JsonSyntaxError)) throw error;
     return (await isKeyDenied(client, prefix)) ? "none" : "all";
   }

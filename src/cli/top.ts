@@ -1,6 +1,6 @@
-import { type Client, StatusError } from "../api/client/index.ts";
+import type { Client } from "../api/client/index.ts";
 import type { NodeUsage, ServiceUsage, TaskUsage } from "../model/index.ts";
-import { failCommand, reportCommandError } from "./command-helpers.ts";
+import { reportCommandError } from "./command-helpers.ts";
 import type { DockerCommand, DockerCommandContext } from "./docker/command.ts";
 import { formatBinaryBytes } from "./docker/pretty/values.ts";
 import { formatDockerTable } from "./docker/table.ts";
@@ -48,8 +48,6 @@ export const topCommand: DockerCommand = {
       if (isEmpty) await explainEmptyList(api.client, terminal);
       return 0;
     } catch (error) {
-      if (error instanceof StatusError && error.status === 404 && name === "")
-        return failCommand(terminal, "Error: top needs a current agent and leader; upgrade them");
       return reportCommandError(error, "Error reading resource usage", terminal);
     }
   },

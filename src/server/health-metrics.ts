@@ -80,8 +80,7 @@ async function countProblems(
   for (const { Severity } of current) bySeverity[Severity] += 1;
   const ofStore = listStoreProblems(context, getLocalEvidence(context));
   const byCode = new Map(PROBLEM_CODES.map((code) => [code, 0]));
-  for (const { Code } of current)
-    byCode.set(Code, (byCode.get(Code) ?? 0) + 1);
+  for (const { Code } of current) byCode.set(Code, (byCode.get(Code) ?? 0) + 1);
   // `status` shows a dead server as `node-down`, but existing alerts expect it in this series too.
   const unhealthy = [...ofStore, ...current].filter(({ Code }) => Code === "server-unhealthy");
   byCode.set("server-unhealthy", new Set(unhealthy.map(({ Node }) => Node)).size);

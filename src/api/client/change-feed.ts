@@ -27,7 +27,7 @@ import { SILENCE_TIMEOUT_MS, StreamConnection } from "./stream-connection.ts";
 /** A state of the store, from which a later stream can resume. */
 export interface ChangePosition {
   readonly index: string;
-  /** Tells equal indexes of different clusters apart. Older agents and servers report none. */
+  /** Tells equal indexes of different clusters apart. */
   readonly epoch?: string | undefined;
 }
 

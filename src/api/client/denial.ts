@@ -9,7 +9,7 @@ export type ListSubject = { readonly prefix: string } | { readonly service: stri
 
 /**
  * Returns the permission that the token lacks if ACLs hide a whole prefix or service. Returns "" if
- * they do not, or if the agent is Consul or too old to tell. Pass the options of the empty read.
+ * they do not, or if the agent is Consul. Pass the options of the empty read.
  */
 export async function findMissingPermission(
   client: Client,
@@ -39,7 +39,7 @@ export function isHiddenResult(error: unknown): boolean {
   return error instanceof KvorumError && error.code === "permission-denied";
 }
 
-/** Reports whether a retry would fail too. Status 501 means that the servers are too old. */
+/** Reports whether a retry would fail too. Status 501 (Not Implemented) is no outage. */
 export function isRefusal(error: unknown): boolean {
   return error instanceof StatusError && (error.status === 501 || !isTransient(error));
 }

@@ -2,8 +2,8 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { Answer, CallOptions, Client } from "./client.ts";
 
 /**
- * Sends a request to the counterpart of `path` under `/v1/expiry/`. An agent that would ignore a
- * lifetime has no such route, so it writes nothing, and this rejects with code `unavailable`.
+ * Sends a request to the counterpart of `path` under `/v1/expiry/`. Consul, which would ignore a
+ * lifetime, has no such route, so it writes nothing, and this rejects with code `unavailable`.
  */
 export async function callExpiryRoute(
   client: Client,
@@ -13,5 +13,8 @@ export async function callExpiryRoute(
 ): Promise<Answer> {
   const response = await client.call(method, path.replace("/v1/", "/v1/expiry/"), options);
   if (response.status !== 404) return response;
-  throw new KvorumError("unavailable", "The agent does not support keys that expire. Upgrade it");
+  throw new KvorumError(
+    "unavailable",
+    "The agent does not support keys that expire. It may be Consul",
+  );
 }

@@ -77,8 +77,6 @@ type BatchWrite = Pick<RestoreChange, "action" | "entry"> & {
 
 interface BatchResult {
   readonly conflicts: readonly string[];
-  /** The request's change ID, echoed by the agent. Absent if the agent is too old to support it. */
-  readonly changeId?: string;
 }
 
 /** An index, a `Date`, or text: an index, an RFC 3339 time, or an age such as `10m`. */
@@ -119,7 +117,7 @@ export interface RetentionRule {
   readonly maxAge: string;
   readonly maxBytes: number;
   readonly bytes: number;
-  /** The size of the current keys, or 0 with an older agent or leader. */
+  /** The size of the current keys. */
   readonly keyBytes: number;
   /** The earliest index that can be read. */
   readonly startIndex: number;
@@ -250,7 +248,7 @@ export class HistoryClient {
     const call = withQuery(options, { change });
     const rows = (await this.#list(buildPath("undo", prefix), call, decodeUndoRow)).flat();
     const reverts = rows.find((row) => "id" in row);
-    if (reverts === undefined) throw createOldAgentError();
+    if (reverts === undefined) throw createNoHistoryError();
     const changes = rows.filter((row) => "action" in row);
     const purged = rows.filter((row) => "recurse" in row);
     return {
@@ -276,13 +274,6 @@ export class HistoryClient {
     const atomic = options.atomic ?? isAtomicByDefault(plan);
     const call = withQuery(options, { change: changeId, operation, atomic });
     if (options.atomic) validateAtomicPlan(plan);
-    if (options.atomic && !changes.some(isSkipped)) {
-      // An older agent would silently ignore `atomic`. An empty batch detects such an agent,
-      // because it does not echo the change ID.
-      // The probe is not retried, because an older leader's refusal has the status of an outage.
-      const probe = await this.#send("PUT", buildPath("restore", prefix), { ...call, body: "[]" });
-      if (probe["Change"] === undefined) throw createOldAgentError();
-    }
     // A value that is too large must fail the plan before its first transaction.
     if (!isAtomicPlan(plan)) await this.#restoreBatch(prefix, buildSizeProbe(changes), call);
     const progress = new PlanProgress(changes);
@@ -323,7 +314,7 @@ export class HistoryClient {
       maxAge: asString(row["MaxAge"]),
       maxBytes: Number(row["MaxBytes"]),
       bytes: Number(row["Bytes"]),
-      keyBytes: Number(row["KeyBytes"] ?? 0),
+      keyBytes: Number(row["KeyBytes"]),
       startIndex: Number(row["StartIndex"]),
     }));
   }
@@ -364,7 +355,7 @@ export class HistoryClient {
       try {
         return await sendRestoreBatch(this.#client, prefix, batch, options);
       } catch (error) {
-        if (error instanceof StatusError && error.status === 404) throw createOldAgentError();
+        if (error instanceof StatusError && error.status === 404) throw createNoHistoryError();
         const maxRetries = isQuotaRefusal(error) ? quotaRetries : MAX_RESTORE_RETRIES;
         if (!isTransient(error) || options.signal?.aborted || retries >= maxRetries) throw error;
         await sleepUnlessAborted(RESTORE_RETRY_MS, options.signal);
@@ -372,11 +363,11 @@ export class HistoryClient {
     }
   }
 
-  async #send(method: string, path: string, options: CallOptions): Promise<JsonObject> {
+  async #send(method: string, path: string, options: CallOptions): Promise<void> {
     try {
-      return asJsonObject(await this.#client.json(method, path, options));
+      await this.#client.json(method, path, options);
     } catch (error) {
-      throw error instanceof StatusError && error.status === 404 ? createOldAgentError() : error;
+      throw error instanceof StatusError && error.status === 404 ? createNoHistoryError() : error;
     }
   }
 
@@ -401,7 +392,7 @@ export class HistoryClient {
       yield asJsonObjects(batch).map(decode);
     }
     // An empty list is one batch. Only status 404 has none.
-    if (!isFound) throw createOldAgentError();
+    if (!isFound) throw createNoHistoryError();
   }
 }
 
@@ -437,16 +428,12 @@ export async function sendRestoreBatch(
 ): Promise<BatchResult> {
   const request = { ...options, body: writeJson(batch.map(encodeChange)) };
   const response = await client.json("PUT", buildPath("restore", prefix), request);
-  const { Conflicts, Change } = asJsonObject(response);
-  const conflicts = isJsonArray(Conflicts) ? Conflicts.map(asString) : [];
-  return { conflicts, ...(typeof Change === "string" && { changeId: Change }) };
+  const { Conflicts } = asJsonObject(response);
+  return { conflicts: isJsonArray(Conflicts) ? Conflicts.map(asString) : [] };
 }
 
-function createOldAgentError(): KvorumError {
-  return new KvorumError(
-    "unavailable",
-    "The agent or its leader does not support key history, or this use of it. Upgrade the agent and all servers",
-  );
+function createNoHistoryError(): KvorumError {
+  return new KvorumError("unavailable", "The agent does not support key history. It may be Consul");
 }
 
 function buildPath(route: string, key: string): string {

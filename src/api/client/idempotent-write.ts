@@ -233,6 +233,6 @@ function createUnsupportedError(support: KeySupport): KvorumError {
     return new StatusError(support.response.status, support.response.body.toString("utf8"));
   return new KvorumError(
     "unavailable",
-    "Nothing was written, because the idempotency key would be ignored. Upgrade the agent and all servers",
+    "Nothing was written, because the idempotency key would be ignored. The agent may be Consul",
   );
 }

@@ -159,7 +159,7 @@ export class KvClient {
 
   /**
    * Writes a key. Returns false if a condition (cas, acquire or release) was not met. With
-   * `expiresAfter`, rejects without writing if the agent or a server is too old for it.
+   * `expiresAfter`, rejects without writing if the agent is Consul.
    *
    * Example: `await client.kv.put("workers/a", "idle", { expiresAfter: "30s" });`
    */
@@ -172,7 +172,7 @@ export class KvClient {
     return (await this.putIndexed(key, value, query, options)).value;
   }
 
-  /** Like `put`, with the key's modify index. That is "0" if it failed or an agent is older. */
+  /** Like `put`, with the key's modify index. That is "0" if it failed or the agent is Consul. */
   async putIndexed(
     key: string,
     value: Uint8Array | string,
@@ -255,7 +255,7 @@ export class KvClient {
     const response = await this.#sendRead(prefix, { ...query, ...range }, options);
     const { value, index } = this.#parseList(response);
     const getKey = (row: JsonValue): string => asString(isJsonObject(row) ? row["Key"] : row);
-    // Consul and older agents ignore the range.
+    // Consul ignores the range.
     const start = Buffer.from(after);
     const remaining = value.filter((row) => Buffer.from(getKey(row)).compare(start) > 0);
     const rows = remaining.slice(0, range.limit);

@@ -124,7 +124,7 @@ export async function waitForServiceConvergence(
   }
 }
 
-/** Reports whether another revision has replaced the awaited one. Older agents report none. */
+/** Reports whether another revision has replaced the awaited one. Docker reports none. */
 function isSuperseded(
   { Revision, UpdateStatus, JobStatus }: EngineService,
   awaited: number | undefined,
@@ -254,8 +254,6 @@ async function checkUpdateStopped(
  * `/swarm/why`, because Docker's update status has no field for the cause of a pause.
  */
 async function awaitsPromotion(api: EngineApiClient, service: EngineService): Promise<boolean> {
-  // Earlier versions recorded the cause of the pause only in the status message.
-  if (recognizeExplanation(service.UpdateStatus?.Message ?? "").Code === "canaries") return true;
   if (getServiceOptions(service.Spec.Labels ?? {}).canaries === undefined) return false;
   const explanation = await api.get("/swarm/why", {
     query: { name: service.ID, kind: "service" },

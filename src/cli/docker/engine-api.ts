@@ -2,7 +2,6 @@ import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { type Answer, type Client, getMissingPermission } from "../../api/client/index.ts";
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import type {
   EngineInfo,
@@ -36,21 +35,6 @@ export class EngineResponseError extends Error {
       .replaceAll('"docker swarm init"', '"kvorum init"')
       .replaceAll('"docker swarm ', '"kvorum swarm ');
     return `Error response from daemon: ${message}`;
-  }
-}
-
-/**
- * Thrown when the endpoint does not support the workload API, because it is a Docker Engine API or
- * because the agent or the leader is too old.
- */
-export class WorkloadApiMissingError extends KvorumError {
-  override readonly name = "WorkloadApiMissingError";
-
-  constructor() {
-    super(
-      "unavailable",
-      "This command requires the HTTP API of a current agent. Omit --engine-api, and upgrade the agent and all servers",
-    );
   }
 }
 
@@ -150,7 +134,7 @@ export class EngineApiClient {
     return this.client.open("GET", this.#root + path, { query, ...(signal && { signal }) });
   }
 
-  /** Resolves once the nodes route by the current state. An older leader responds at once. */
+  /** Resolves once the nodes route by the current state. */
   async waitForRouting(): Promise<void> {
     (await this.open("/swarm/routing", {})).resume();
   }
@@ -187,13 +171,10 @@ export function describeErrorResponse({ body, headers }: Pick<Answer, "body" | "
 }
 
 /** Consumes a failed response of `EngineApiClient.open`, and returns its error. */
-export async function readErrorResponse(
-  message: IncomingMessage,
-  fallback = `status ${message.statusCode}`,
-): Promise<EngineResponseError> {
+export async function readErrorResponse(message: IncomingMessage): Promise<EngineResponseError> {
   const { statusCode = 500, headers } = message;
   const text = describeErrorResponse({ body: await buffer(message), headers });
-  return new EngineResponseError(statusCode, text || fallback);
+  return new EngineResponseError(statusCode, text || `status ${statusCode}`);
 }
 
 function parseErrorMessage(text: string): string {

@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Terminal } from "../command.ts";
-import { EngineResponseError, WorkloadApiMissingError } from "./engine-api.ts";
+import { EngineResponseError } from "./engine-api.ts";
 
 /** How long a command that follows a change waits for an election or an agent's restart. */
 const OUTAGE_TIMEOUT_MS = 120_000;
@@ -34,6 +34,6 @@ export async function retryDuringOutage<T>(
 
 function isOutage(error: unknown): error is Error {
   if (error instanceof EngineResponseError) return OUTAGE_STATUSES.includes(error.status);
-  if (!(error instanceof KvorumError) || error instanceof WorkloadApiMissingError) return false;
+  if (!(error instanceof KvorumError)) return false;
   return error.code === "unavailable" || error.code === "timeout";
 }

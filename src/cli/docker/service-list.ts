@@ -35,7 +35,7 @@ export function printServices(
   call: DockerCommandContext,
   services: readonly EngineService[],
 ): void {
-  // Docker and older servers report no state, and scripts rely on the ports being the last column.
+  // Docker reports no state, and scripts rely on the ports being the last column.
   const hasState =
     process.stdout.isTTY && services.some(({ Condition }) => Condition !== undefined);
   printList(call, services.map(serviceRow).sort(byName), hasState ? LISTING_WITH_STATE : LISTING);

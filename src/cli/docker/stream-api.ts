@@ -1,9 +1,7 @@
 import type { Client } from "../../api/client/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
 import { booleanSchema, expectObject, list, oneOf, stringSchema } from "../../lib/util/schema.ts";
 import {
   encodeJsonFrame,
-  isEngineAction,
   jsonFrameSchema,
   type StreamAction,
   type StreamRequest,
@@ -23,9 +21,7 @@ export async function openHttpStream(client: Client, request: StreamRequest): Pr
       throw new EngineResponseError(response.status, describeErrorResponse(response));
     return expectObject(JSON.parse(response.body.toString("utf8")), "response");
   };
-  const opened = await post("streams", request).catch((error: unknown) =>
-    explainUnknownAction(client, request.action, error),
-  );
+  const opened = await post("streams", request);
   const key = stringSchema(opened["key"], "key");
   const stream = new TaskStream({
     async send(frames) {
@@ -45,24 +41,6 @@ export async function openHttpStream(client: Client, request: StreamRequest): Pr
   });
   await stream.waitUntilReady();
   return stream;
-}
-
-/**
- * Rethrows an error. An agent or leader that predates engine actions rejects them as malformed, so
- * this asks for an upgrade instead if it also lacks a route of the same release.
- */
-async function explainUnknownAction(
-  client: Client,
-  action: StreamAction,
-  error: unknown,
-): Promise<never> {
-  const isRejected = error instanceof EngineResponseError && error.status === 400;
-  if (!isRejected || !isEngineAction(action)) throw error;
-  if ((await client.call("GET", "/v1/workload/cluster")).status !== 404) throw error;
-  throw new KvorumError(
-    "unavailable",
-    "The agent or the leader is too old for this command; upgrade the agent and all servers",
-  );
 }
 
 /** Performs an action that takes no input, and returns its output. */

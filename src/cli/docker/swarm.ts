@@ -30,7 +30,6 @@ const CERT_EXPIRY_FLAG = {
 /** Polling interval while waiting for an agent to restart in a new role. */
 const POLL_INTERVAL_MS = 200;
 const MAX_MEMBERSHIP_POLLS = 150;
-const UNLOCK_KEY_TRIES = 50;
 
 export const SWARM_ADDRESS_FLAGS: readonly DockerFlag[] = [
   {
@@ -423,9 +422,9 @@ async function update(
  * Sends a request that changes the agent's swarm membership. The agent responds after it has
  * restarted in its new role.
  *
- * An older agent, or one that crashes, drops the connection without responding. This function then
- * polls the agent's state and prints a warning. If the request changes the ACL token, set `later`
- * to a client that uses the new token for polling.
+ * An agent that crashes drops the connection without responding. This function then polls the
+ * agent's state and prints a warning. If the request changes the ACL token, set `later` to a client
+ * that uses the new token for polling.
  */
 export async function changeSwarmMembership(
   { api, terminal }: DockerCommandContext,
@@ -495,17 +494,8 @@ async function readJoinToken(api: EngineApiClient, role: "worker" | "manager"): 
   return (await api.get("/swarm")).JoinTokens[role === "worker" ? "Worker" : "Manager"];
 }
 
-/**
- * Prints the unlock key, waiting until it is set. Older agents enable autolock a few seconds after
- * `swarm init`.
- */
 async function printUnlockKey({ api, terminal }: DockerCommandContext): Promise<void> {
-  const read = async (): Promise<string> => (await api.get("/swarm/unlockkey")).UnlockKey;
-  let key = await read();
-  for (let tries = 0; key === "" && tries < UNLOCK_KEY_TRIES; tries++) {
-    await sleepUnlessAborted(POLL_INTERVAL_MS);
-    key = await read();
-  }
+  const { UnlockKey: key } = await api.get("/swarm/unlockkey");
   if (key === "")
     throw new BadRequestError(
       "The swarm has no unlock key: autolock is not on. Run `kvorum swarm update --autolock` before you restart a manager",

@@ -97,7 +97,7 @@ function isRunningContainer({ Status, Spec }: EngineTask): boolean {
   return Status.State === "running" && getDriverCapability({ spec: Spec }) === "containers";
 }
 
-/** Returns the IDs of the nodes whose engine is lost. Docker's API and older agents report none. */
+/** Returns the IDs of the nodes whose engine is lost. Docker's API reports none. */
 async function listLostEngines({ api }: DockerCommandContext): Promise<readonly string[]> {
   const response = await api.client.call("GET", "/v1/workload/cluster", {}).catch(crashOnBug);
   if (response?.status !== 200) return [];

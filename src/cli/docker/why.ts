@@ -52,8 +52,7 @@ export const whyCommand: DockerCommand = {
       explanation.kind === "catalog-service"
         ? catalog.formatCatalogExplanation(explanation)
         : formatExplanation(explanation, realClock.wall());
-    if (isJson)
-      terminal.print(JSON.stringify(explanation, undefined, 2));
+    if (isJson) terminal.print(JSON.stringify(explanation, undefined, 2));
     else for (const line of lines) terminal.print(escapeToSingleLine(line));
     return 0;
   },

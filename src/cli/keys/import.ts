@@ -134,8 +134,7 @@ export class KeyImport {
     if (this.#context.flags.bool("ignore-locks")) return undefined;
     const query = { change: createChangeId(), operation };
     try {
-      const { changeId } = await sendRestoreBatch(this.#client, prefix, [], { query });
-      if (changeId === undefined) return undefined;
+      await sendRestoreBatch(this.#client, prefix, [], { query });
     } catch (error) {
       if (error instanceof StatusError) return undefined;
       throw error;
@@ -248,7 +247,7 @@ async function* readExisting(
         continue;
       }
     } catch (error) {
-      // The token may lack `list` on the folder, and an older agent limits the size of a list.
+      // The token may lack `list` on the folder.
       if (!(error instanceof StatusError)) throw error;
     }
     for (const key of keys) yield await readKey(kv, key);

@@ -8,7 +8,6 @@ import {
   type RestoreResult,
   validateAtomicPlan,
 } from "../../api/client/index.ts";
-import { ignoreOperationalError } from "../../lib/util/errors.ts";
 import { quoteShellWord } from "../../lib/util/shell.ts";
 import type { Command, Terminal } from "../command.ts";
 import { type CommandContext, failCommand, reportCommandError } from "../command-helpers.ts";
@@ -22,7 +21,6 @@ import { printDifference } from "./difference.ts";
 /** The exit code if keys still differ from their source. */
 const EXIT_DIFFERENT = 2;
 /** Other clients may write a key right after an apply, so its latest version is not enough. */
-const MAX_CHECKED_VERSIONS = 10;
 const PARTIAL_UNDO_HINT = "To revert only the keys without a conflict, add -atomic=false";
 const WORDING = {
   apply: { question: "Apply these changes?", done: "Applied" },
@@ -93,31 +91,18 @@ export async function runPlan(plan: RestorePlan, context: PlanContext): Promise<
     const reason = flags.has("atomic") ? "of -atomic" : `an undo is atomic. ${PARTIAL_UNDO_HINT}`;
     terminal.error(`Nothing was written, because ${reason}`);
   }
-  if (command === "apply" && result.restored > 0)
-    await printUndoCommand(plan, result, startIndex, context);
+  if (command === "apply" && result.restored > 0) printUndoCommand(plan, context);
   return exitCode;
 }
 
-/**
- * Prints the command that reverts an apply. That is a restore if the history has not recorded the
- * change's ID, as happens with an older agent, or until an upgrade is finalized.
- */
-async function printUndoCommand(
-  { prefix, changes, changeId }: RestorePlan,
-  { conflicts }: RestoreResult,
-  startIndex: number | undefined,
-  { history, flags, terminal }: PlanContext,
-): Promise<void> {
-  const skipped = new Set(conflicts);
-  const writtenKey = changes.findLast(({ key }) => !skipped.has(key))?.key ?? "";
-  const query = { limit: MAX_CHECKED_VERSIONS };
-  const versions = await history.versions(writtenKey, query).catch(ignoreOperationalError);
-  const lacksId = versions?.every((version) => version.changeId !== changeId);
-  const command =
-    lacksId && startIndex !== undefined ? `restore -at=${startIndex}` : `undo -change=${changeId}`;
+/** Prints the command that reverts an apply. */
+function printUndoCommand(
+  { prefix, changeId }: RestorePlan,
+  { flags, terminal }: PlanContext,
+): void {
   const choice = flags.bool("hide-values") ? " -hide-values" : " -hide-values=false";
   const options = flags.has("hide-values") ? choice : "";
-  terminal.error(`To undo: kvorum kv ${command}${options} ${quotePrefix(prefix)}`);
+  terminal.error(`To undo: kvorum kv undo -change=${changeId}${options} ${quotePrefix(prefix)}`);
 }
 
 /** Prints the difference, and warns if the plan omits purged keys or needs several transactions. */

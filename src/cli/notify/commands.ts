@@ -1,5 +1,4 @@
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type DeliveryResult,
   type NotificationStatus,
@@ -194,8 +193,6 @@ async function callNotify<T>(
     `/v1/notify${path}`,
     json && { body: JSON.stringify(json) },
   );
-  if (answer.status === 404 && answer.body.length === 0)
-    throw new KvorumError("unavailable", "This agent has no notifications. Upgrade it first");
   if (answer.status !== 200)
     throw new EngineResponseError(answer.status, describeErrorResponse(answer));
   return JSON.parse(answer.body.toString());

@@ -12,7 +12,7 @@ export async function warnOfRemainingVolumes(
   nodeId: string,
 ): Promise<void> {
   if (!api.isAgentApi) return;
-  // The drain has succeeded, even if the agent is too old to list volumes.
+  // The drain has succeeded, even if the volumes cannot be listed.
   const list = await callAgent<VolumeList>(api, "GET", "/v1/volumes").catch(crashOnBug);
   if (!list) return;
   const names = list.volumes

@@ -250,11 +250,7 @@ async function withErrorReport(
     return 0;
   } catch (error) {
     if (!(error instanceof StatusError)) return reportCommandError(error, "Error", call.terminal);
-    const isUnknownRoute = error.status === 404 && !error.body.includes("volume ");
-    const message = isUnknownRoute
-      ? "this needs a current agent and leader; upgrade them"
-      : error.body;
     const missing = error.detail ? ` (missing ${error.detail})` : "";
-    return failCommand(call.terminal, `Error: ${message.trim()}${missing}`);
+    return failCommand(call.terminal, `Error: ${error.body.trim()}${missing}`);
   }
 }

@@ -26,7 +26,7 @@ export async function openVolumeRequest(
   const path = `/v1/volume/${verb}/${encodeURIComponent(name)}`;
   const response = await api.client.open(method, path, options);
   if (response.statusCode === 200) return response;
-  throw await readErrorResponse(response, "the agent is too old for this command");
+  throw await readErrorResponse(response);
 }
 
 export async function readJson<T>(response: Promise<IncomingMessage>): Promise<T> {

@@ -210,7 +210,9 @@ async function readFile(
     return [];
   }
   if (chosen === undefined && !bodies)
-    throw new ConfigError(`config: ${path} must end in .hcl or .json, or -config-format must be set`);
+    throw new ConfigError(
+      `config: ${path} must end in .hcl or .json, or -config-format must be set`,
+    );
   const content = await files.read(path);
   if (content.length > MAX_CONFIG_FILE_BYTES)
     throw new ConfigError(`config: ${path} is larger than ${MAX_CONFIG_FILE_BYTES} bytes`);

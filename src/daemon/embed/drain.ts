@@ -1,6 +1,6 @@
 import type { Server as HttpServer, ServerResponse } from "node:http";
 import type { Server } from "node:net";
-import { sleepUnlessAborted, rejectUnknownFields } from "../../api/client/index.ts";
+import { rejectUnknownFields, sleepUnlessAborted } from "../../api/client/index.ts";
 import { createTimeoutSignal, stopListening, Timer } from "../../lib/platform/dial/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 

@@ -4,9 +4,9 @@ import type { Server } from "node:net";
 import {
   isTransient,
   normalizeFieldCase,
+  rejectUnknownFields,
   StatusError,
   sleepUnlessAborted,
-  rejectUnknownFields,
 } from "../../api/client/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { AddedMethods } from "./added-members.ts";
@@ -45,9 +45,7 @@ export interface ServiceRegistration extends AsyncDisposable, Drainable {
 }
 
 /** A `ServiceRegistration`, or a test double that may omit `drain`. */
-export interface Registration
-  extends AsyncDisposable,
-    AddedMethods<Drainable> {
+export interface Registration extends AsyncDisposable, AddedMethods<Drainable> {
   readonly id: string;
 }
 

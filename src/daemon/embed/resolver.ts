@@ -63,9 +63,7 @@ export interface Instance {
 export interface ServiceResolver extends InstanceList, ServiceCalls, FailOpenState {}
 
 /** A `ServiceResolver`, or a test double that may omit `fetch`, `call` and `isFailingOpen`. */
-export interface Resolver
-  extends InstanceList,
-    AddedMethods<ServiceCalls>, OptionalFailOpenState {}
+export interface Resolver extends InstanceList, AddedMethods<ServiceCalls>, OptionalFailOpenState {}
 
 interface FailOpenState {
   /** Whether `instances` are unhealthy, and are listed only because of `failOpen`. */

@@ -10,9 +10,9 @@ import {
   type Client,
   isHiddenResult,
   isTransient,
+  rejectUnknownFields,
   runBlockingQuery,
   sleepUnlessAborted,
-  rejectUnknownFields,
   warnOnce,
 } from "../../api/client/index.ts";
 import { emitWarning } from "../../lib/platform/dial/index.ts";

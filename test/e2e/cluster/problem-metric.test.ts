@@ -23,31 +23,31 @@ async function observe(server: ServerProcess): Promise<number[]> {
 
 describe("status and the store's problem metric", { timeout: 540_000 }, () => {
   it("judge failing and lost instances", async () => {
-      await using cluster = await Cluster.form({ servers: 1, config: CONFIG });
-      const server = await cluster.leader();
-      const put = async (path: string, body = {}): Promise<void> => {
-        const options = { body: JSON.stringify(body) };
-        assert.equal((await server.api.request("PUT", `/v1/agent/${path}`, options)).status, 200);
-      };
-      const expectState = (state: string, expected: readonly number[]) =>
- untilSucceeds(state, async () => assert.deepEqual(await observe(server), expected));
-      const hasBatch = async (): Promise<boolean> =>
-        (await server.api.request("GET", "/v1/catalog/services")).body.includes("batch");
+    await using cluster = await Cluster.form({ servers: 1, config: CONFIG });
+    const server = await cluster.leader();
+    const put = async (path: string, body = {}): Promise<void> => {
+      const options = { body: JSON.stringify(body) };
+      assert.equal((await server.api.request("PUT", `/v1/agent/${path}`, options)).status, 200);
+    };
+    const expectState = (state: string, expected: readonly number[]) =>
+      untilSucceeds(state, async () => assert.deepEqual(await observe(server), expected));
+    const hasBatch = async (): Promise<boolean> =>
+      (await server.api.request("GET", "/v1/catalog/services")).body.includes("batch");
 
-      await put("service/register", { Name: "web", ID: "a" });
-      await put("service/register", { Name: "web", ID: "b", Check: { TTL: "1h" } });
-      await expectState("failing", [1, 1]);
+    await put("service/register", { Name: "web", ID: "a" });
+    await put("service/register", { Name: "web", ID: "b", Check: { TTL: "1h" } });
+    await expectState("failing", [1, 1]);
 
-      await put("check/pass/service:b");
-      await put("service/maintenance/b?enable=true");
-      await expectState("maintenance", [1, 1]);
+    await put("check/pass/service:b");
+    await put("service/maintenance/b?enable=true");
+    await expectState("maintenance", [1, 1]);
 
-      await put("service/deregister/b");
-      const Check = { TTL: "1h", Status: "passing", DeregisterCriticalServiceAfter: "1s" };
-      await put("service/register", { Name: "batch", Check });
-      await until("the service is registered", hasBatch);
-      await put("check/fail/service:batch");
-      await until("the service is removed", async () => !(await hasBatch()));
-      await expectState("lost", [2, 1]);
-    });
+    await put("service/deregister/b");
+    const Check = { TTL: "1h", Status: "passing", DeregisterCriticalServiceAfter: "1s" };
+    await put("service/register", { Name: "batch", Check });
+    await until("the service is registered", hasBatch);
+    await put("check/fail/service:batch");
+    await until("the service is removed", async () => !(await hasBatch()));
+    await expectState("lost", [2, 1]);
+  });
 });

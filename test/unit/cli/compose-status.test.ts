@@ -218,7 +218,6 @@ describe("up --wait", () => {
   const failing = { ...app, health: { specIndex: 2, state: "failing" } };
   for (const [condition, services, deployed, error] of [
     ["runs", [app], { revision: 2 }, undefined],
-    ["runs under a leader that names no revision", [app], {}, undefined],
     ["is superseded", [app], { revision: 1 }, /shop_app was superseded/],
     ["is recreated", [app], { revision: 2, id: "earlier" }, /shop_app was superseded/],
     ["is removed", [], { revision: 2 }, /shop_app was removed/],
@@ -437,20 +436,4 @@ it("compose names the missing permission if it cannot find the agent's engine", 
     /Permission denied \(missing agent: read\); .* or set DOCKER_HOST/,
   );
   assert.equal(await findEngineAddress(call, `unix://${file}`), `unix://${file}`);
-});
-
-describe("an agent without the newer routes", () => {
-  const services = [createService("app", { TaskTemplate: OUTDATED })];
-  const project = { services, tasks: [createTask("app")] };
-  const commands = ["stop", "start", "restart", "kill", "kill -s HUP", "ls", "top", "images"];
-  for (const args of [...commands, "run --rm app x", "exec -d app x", `cp app:/a ${directory}`])
-    it(`makes compose ${args.replace(directory, "DIR")} ask for an upgrade, and deploy nothing`, async () => {
-      const { code, err, applied } = await compose(
-        args,
-        project,
-        /run-state|files|cluster|projects/,
-      );
-      assert.deepEqual([code, applied], [1, []]);
-      assert.match(err, /upgrade the agent and all servers/);
-    });
 });

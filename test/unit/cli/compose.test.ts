@@ -178,7 +178,7 @@ describe("a compose file", () => {
     assert.match(flag.err, /--parallel is not supported: omit it/);
   });
 
-  it("deploys a stack through the Engine API if the agent has no workload API", async () => {
+  it("deploys a stack through the Engine API with --engine-api", async () => {
     mkdirSync(join(directory, "files"), { recursive: true });
     writeFixture("files/token.txt", "swordfish");
     const file = writeFixture(
@@ -186,17 +186,24 @@ describe("a compose file", () => {
       `${app("secrets: [token]")}secrets:\n  token: { file: files/token.txt }\n`,
     );
     await using agent = await ScriptedAgent.start([
-      { request: "GET /v1/engine/services", answer: "[]" },
-      { request: "POST /v1/workload/apply", status: 404 },
-      { request: "GET /v1/engine/networks", answer: "[]" },
-      { request: "POST /v1/engine/networks/create", status: 201, answer: "{}" },
-      { request: "GET /v1/engine/secrets", answer: "[]" },
-      { request: "POST /v1/engine/secrets/create", status: 201, answer: '{"ID":"s1"}' },
-      { request: "GET /v1/engine/services", answer: "[]" },
-      { request: "POST /v1/engine/services/create", status: 201, answer: '{"ID":"a1"}' },
+      { request: "GET /services", answer: "[]" },
+      { request: "GET /networks", answer: "[]" },
+      { request: "POST /networks/create", status: 201, answer: "{}" },
+      { request: "GET /secrets", answer: "[]" },
+      { request: "POST /secrets/create", status: 201, answer: '{"ID":"s1"}' },
+      { request: "GET /services", answer: "[]" },
+      { request: "POST /services/create", status: 201, answer: '{"ID":"a1"}' },
     ]);
     const { out, err } = await kvorum(
-      ["stack", "deploy", "--resolve-image=never", "-c", file, "shop"],
+      [
+        "stack",
+        "deploy",
+        `--engine-api=tcp://${agent.address}`,
+        "--resolve-image=never",
+        "-c",
+        file,
+        "shop",
+      ],
       { env: agent.env },
     );
     assert.equal(err, "");
@@ -204,8 +211,8 @@ describe("a compose file", () => {
       out,
       "Creating network shop_default\nCreating secret shop_token\nCreating service shop_app\n",
     );
-    assert.equal(JSON.parse(agent.requests[5]?.body ?? "").Data, btoa("swordfish"));
-    const { TaskTemplate } = JSON.parse(agent.requests[7]?.body ?? "");
+    assert.equal(JSON.parse(agent.requests[4]?.body ?? "").Data, btoa("swordfish"));
+    const { TaskTemplate } = JSON.parse(agent.requests[6]?.body ?? "");
     assert.deepEqual(TaskTemplate.Networks, [{ Target: "shop_default", Aliases: ["app"] }]);
     assert.deepEqual(TaskTemplate.ContainerSpec.Secrets, [
       {
@@ -245,8 +252,8 @@ describe("compose ps", () => {
 
   for (const [title, script] of Object.entries({
     "names the nodes without the Engine API": [{ request, answer: JSON.stringify(inventory) }],
-    "names the nodes through the Engine API of an older agent": [
-      { request, status: 404 },
+    "names the nodes through the Engine API while the agent becomes a node": [
+      { request, answer: JSON.stringify({ ...inventory, localNodeId: "" }) },
       ...engineReads,
     ],
   }))

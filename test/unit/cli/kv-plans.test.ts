@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, mock } from "node:test";
-import { HistoryClient, Client as HttpClient } from "../../../src/api/client/index.ts";
 import { AdvisingClient } from "../../../src/cli/advising-client.ts";
 import { validateTreeKey } from "../../../src/cli/keys/tree.ts";
 import { type Agent, type Client, loadConfig, startAgent } from "../../../src/index.ts";
@@ -10,7 +9,7 @@ import { BadRequestError } from "../../../src/lib/util/errors.ts";
 import { asJsonObject } from "../../../src/lib/util/json.ts";
 import { SEMAPHORE_FLAGS } from "../../../src/lib/util/net/lock-flags.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
-import { kvorum, type Outcome, ScriptedAgent } from "./support.ts";
+import { kvorum, type Outcome } from "./support.ts";
 
 const MIB = 1024 * 1024;
 
@@ -532,35 +531,6 @@ describe("kv apply, import, restore and undo [slow]", () => {
     assert.match(err, /Discarded the interrupted undo/);
     await print("undo -yes stale/");
     await print("apply -check -prune stale/ -", source);
-  });
-
-  it("offers a restore if the history has not recorded the ID of an apply", async (t) => {
-    await apply("held/", "a: 1");
-    const { open } = AdvisingClient.prototype;
-    function openWithoutId(
-      this: AdvisingClient,
-      ...[method, path, options]: Parameters<typeof open>
-    ) {
-      return open.call(this, method, path, {
-        ...options,
-        query: { ...options?.query, change: undefined },
-      });
-    }
-    t.mock.method(AdvisingClient.prototype, "open", openWithoutId);
-    const { err } = await run("apply -yes held/ -", "a: 2");
-    await print(`restore -yes ${/To undo: kvorum kv restore (.*)/.exec(err)?.[1]}`);
-    assert.equal(await print("get held/a"), "1\n");
-  });
-
-  it("does not retry an atomic plan that an older leader refuses", async () => {
-    const request = "PUT /v1/kv-history/restore/a/?atomic=&change=ID";
-    await using old = await ScriptedAgent.start([{ request, status: 500 }]);
-    using oldClient = new HttpClient({ address: old.address });
-    const plan = { prefix: "a/", changes: [], purged: [] };
-    await assert.rejects(new HistoryClient(oldClient).restore(plan, { atomic: true }), {
-      status: 500,
-    });
-    assert.equal(old.requests.length, 1);
   });
 
   it("warns if the reverted delete also covered keys outside the folder", async () => {

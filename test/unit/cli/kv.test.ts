@@ -377,7 +377,7 @@ describe("kv export and import", () => {
       },
       { request: "GET /v1/kv/d/?expiry=", answer: list(entry("d/", "old")) },
       { request: "GET /v1/kv/d/x%26?expiry=", status: 404 },
-      { request: "PUT /v1/kv-history/restore/d/?change=ID", answer: '{"Conflicts":[]}' },
+      { request: "PUT /v1/kv-history/restore/d/?change=ID", status: 404 },
       {
         request: "PUT /v1/txn",
         body: '[{"KV":{"Verb":"cas","Key":"d/","Value":"","Flags":0,"Index":9}},{"KV":{"Verb":"cas","Key":"d/x\\u0026","Value":"MQ==","Flags":18446744073709551615,"Index":0}}]',

@@ -17,8 +17,13 @@ const FAILED = {
 const TASKS_REQUEST = `GET /v1/engine/tasks?filters=${encodeURIComponent(JSON.stringify({ service: [ID], "_up-to-date": ["true"] }))}`;
 
 /** Starts an agent that reports the specified update state after a service change. */
-function withUpdate(change: string, state: string, message: string, ...later: string[]) {
-  const service = { ID, Version: { Index: 12 }, Spec: SPEC };
+function withUpdate(
+  change: string,
+  state: string,
+  message: string,
+  { Spec = SPEC as object, later = [] as readonly { request: string; answer: string }[] } = {},
+) {
+  const service = { ID, Version: { Index: 12 }, Spec };
   return ScriptedAgent.start([
     {
       request: "GET /v1/engine/services/web?insertDefaults=false",
@@ -30,7 +35,7 @@ function withUpdate(change: string, state: string, message: string, ...later: st
       answer: JSON.stringify({ ...service, UpdateStatus: { State: state, Message: message } }),
     },
     { request: TASKS_REQUEST, answer: JSON.stringify([FAILED]) },
-    ...later.map((request) => ({ request, answer: "" })),
+    ...later,
   ]);
 }
 
@@ -55,7 +60,7 @@ describe("service update and rollback", () => {
       "registryAuthFrom=spec&revision=1&version=12",
       "paused",
       "update paused because the new revision failed 100% of its requests, and the old one 0%",
-      "GET /v1/engine/swarm/routing",
+      { later: [{ request: "GET /v1/engine/swarm/routing", answer: "" }] },
     );
     const { code } = await kvorum(["service", "update", "--env-add", "A=1", "web"], agent);
     assert.deepEqual([code, agent.pendingRequests], [1, []]);
@@ -66,6 +71,15 @@ describe("service update and rollback", () => {
       "registryAuthFrom=spec&revision=1&version=12",
       "paused",
       "1 of 3 tasks are updated as canaries: promote the service to update the others",
+      {
+        Spec: { ...SPEC, Labels: { "kvorum.update.canary": "1" } },
+        later: [
+          {
+            request: `GET /v1/engine/swarm/why?kind=service&name=${ID}`,
+            answer: '{"awaitsPromotion":true}',
+          },
+        ],
+      },
     );
     const { code, out } = await kvorum(["service", "update", "--env-add", "A=1", "web"], {
       env: agent.env,

@@ -4,7 +4,7 @@ import { explain, suggestAgentStart, suggestRecovery } from "../../../src/model/
 import { kvorum, type Outcome, ScriptedAgent } from "./support.ts";
 
 const OVERVIEW = "GET /v1/internal/ui/overview";
-const KINDS = "leader,election,member,suspicion,check,deployment,scale,task,restore";
+const KINDS = "leader,election,member,suspicion,check,instance,deployment,scale,task,restore";
 const PROBLEM = {
   Code: "crash-loop",
   Severity: "critical",

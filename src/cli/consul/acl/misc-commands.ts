@@ -34,7 +34,7 @@ export const aclBootstrapCommand: Command = {
   }),
 };
 
-/** Maps each token type to its name in the API. Older agents know only `agent_master`. */
+/** Maps each token type to its name in the API. Consul before 1.11 knows only `agent_master`. */
 const AGENT_TOKEN_TYPES = new Map([
   ...["default", "agent", "replication", "dns", "config_file_service_registration"].map(
     (name) => [name, name] as const,

@@ -84,7 +84,7 @@ export async function attachToProject(
       const states = listServiceStates(contents, names, before);
       // Removed services do not count, because `down` is a regular way to end this command.
       const services = states.map(({ row }) => row.spec.Name).filter((name) => awaited.has(name));
-      const interruption = describeInterruption(contents, first, { services, applied, before });
+      const interruption = describeInterruption(contents, { services, applied, before });
       if (interruption !== undefined) return failCommand(terminal, interruption);
       for (const { row, state } of states)
         if (state === "ready" || state === "completed") awaited.delete(row.spec.Name);
@@ -96,7 +96,7 @@ export async function attachToProject(
     const atAbort = await read();
     const deadline = realClock.now() + flags.int("timeout", Number.POSITIVE_INFINITY) * 1000;
     const targets = rows.filter((row) => isTargeted(getComposeServiceName(row), { named: args }));
-    const change = describeInterruption(atAbort, first, { services: names, applied, before });
+    const change = describeInterruption(atAbort, { services: names, applied, before });
     await stopServices(call, request, targets, {
       isOutdated: change !== undefined,
       isImpatient: () => interrupts > 1 || realClock.now() >= deadline,

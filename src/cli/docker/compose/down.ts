@@ -6,8 +6,6 @@ import {
   type ServiceRow,
 } from "../../../model/workload/index.ts";
 import type { DockerCommand } from "../command.ts";
-import type { EngineApiClient } from "../engine-api.ts";
-import { WorkloadApiMissingError } from "../engine-api.ts";
 import { DRY_RUN_FLAG, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 import { waitForLocalNetworks, waitForRemoval } from "./removal.ts";
 import { setRunState, splitIntoWaves } from "./run-state.ts";
@@ -71,7 +69,7 @@ export const composeDownCommand: DockerCommand = {
     }
     const graceMs = flags.has("timeout") ? Math.max(0, flags.int("timeout", 0)) * 1000 : undefined;
     const removeAndWait = async (some: typeof remove, rows: readonly ServiceRow[]) => {
-      if (graceMs !== undefined) await stopWithin(api, rows, graceMs);
+      if (graceMs !== undefined) await setRunState(api, rows, "stop", { graceMs });
       const { tasks } = await pollNamespace(api, terminal, name);
       const live = tasks.filter(
         (task) => isTaskLive(task) && rows.some(({ id }) => id === task.serviceId),
@@ -89,7 +87,7 @@ export const composeDownCommand: DockerCommand = {
       // would take over its paths.
       const kept = wave.filter(({ spec }) => hasRestrictedRoute(spec));
       const removed = wave.filter((row) => !kept.includes(row));
-      await stopWithin(api, kept, graceMs);
+      await setRunState(api, kept, "stop", { graceMs });
       const own = remaining.filter(
         (one) => one.kind === "service" && removed.some(({ spec }) => spec.Name === one.name),
       );
@@ -100,16 +98,3 @@ export const composeDownCommand: DockerCommand = {
     return 0;
   },
 };
-
-/** Stops services with another grace period. An older leader keeps that of each service. */
-async function stopWithin(
-  api: EngineApiClient,
-  rows: readonly ServiceRow[],
-  graceMs: number | undefined,
-): Promise<void> {
-  try {
-    await setRunState(api, rows, "stop", { graceMs });
-  } catch (error) {
-    if (!(error instanceof WorkloadApiMissingError)) throw error;
-  }
-}

@@ -1,6 +1,5 @@
-// Deploys a stack through the Docker Engine API. This is used with `--engine-api` and for clusters
-// that predate the workload API. Unlike the workload API, it stops at the first rejected request
-// and does not roll back earlier changes.
+// Deploys a stack through the Docker Engine API, for `--engine-api`. Unlike the workload API, it
+// stops at the first rejected request and does not roll back earlier changes.
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   type AppliedObject,
@@ -60,7 +59,7 @@ function checkExpressible({ Name, DependsOn, EndpointSpec, TaskTemplate }: Servi
     }).find(([, value]) => value !== undefined) ?? [];
   if (key !== undefined)
     throw new BadRequestError(
-      `The service ${Name} uses ${key}, which requires the HTTP API of a current agent. Omit --engine-api, and upgrade the agent and all servers`,
+      `The service ${Name} uses ${key}, which requires the agent's HTTP API. Omit --engine-api`,
     );
 }
 

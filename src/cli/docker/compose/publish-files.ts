@@ -20,7 +20,7 @@ import {
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { DockerCommandContext } from "../command.ts";
-import { describeErrorResponse, WorkloadApiMissingError } from "../engine-api.ts";
+import { describeErrorResponse } from "../engine-api.ts";
 import { isForced, type PublishOptions } from "./publish-images.ts";
 
 interface FilePublishOptions extends PublishOptions {
@@ -174,7 +174,6 @@ async function storeFiles(
     if (isDryRun) continue;
     const path = `/v1/workload/files/${digest}`;
     const response = await api.client.call("PUT", path, { body: archive });
-    if (response.status === 404) throw new WorkloadApiMissingError();
     if (response.status !== 200)
       throw new KvorumError(
         "unavailable",

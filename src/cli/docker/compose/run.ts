@@ -39,7 +39,7 @@ import {
 } from "./project.ts";
 import { composeUpCommand, planDeployment } from "./up.ts";
 import { POLL_INTERVAL_MS, pollNamespace, waitForServices } from "./wait.ts";
-import { callWorkloadApi, printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
+import { printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
 
 /** How long a task may wait for the same reason before the reason is printed. */
 const QUIET_WAIT_MS = 3000;
@@ -89,8 +89,6 @@ export const composeRunCommand: DockerCommand = {
     const deployment = toDeploymentCall(call, [key]);
     const project = await loadProjectFromFlags(deployment);
     const overridden = await loadProjectWithOverrides(call, project, args);
-    // An agent or leader without this route would create the job, and then fail to attach to it.
-    if (!flags.bool("detach")) await callWorkloadApi(call.api, "cluster");
     if (!flags.bool("detach") && isProcessImage(project.document.services?.[key]?.image ?? ""))
       throw new BadRequestError(
         'run cannot attach to a task with the image "process". Add --detach, or use compose exec -T',

@@ -13,7 +13,6 @@ import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { AppliedObject, EngineService } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { waitForServiceConvergence } from "../converge.ts";
-import { WorkloadApiMissingError } from "../engine-api.ts";
 import { applyThroughEngineApi } from "./engine-apply.ts";
 import { type DeployedImage, type ImageResolutionOptions, resolveImages } from "./images.ts";
 import { createFileSystemLoaderHost, printWarnings } from "./project.ts";
@@ -74,10 +73,9 @@ export async function deployStack(
   const wanted = new Set(workload.services.map(({ spec }) => spec.Name));
   const unwanted = deployed.map((row) => row.Spec.Name).filter((each) => !wanted.has(each));
   const request = planStackDeploy(workload, images, flags.bool("prune") ? unwanted : []);
-  const { objects } = await sendApplyRequest(api, request, workload).catch((error: unknown) => {
-    if (error instanceof WorkloadApiMissingError) return applyThroughEngineApi(api, request);
-    throw error;
-  });
+  const { objects } = api.isAgentApi
+    ? await sendApplyRequest(api, request, workload)
+    : await applyThroughEngineApi(api, request);
   printChanges(terminal, { objects: objects.map(toDockerProgress) });
   if (flags.bool("detach", true)) return 0;
   const progress = flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal;

@@ -18,7 +18,6 @@ import type { ApplyRequest, NamespaceContents } from "../../../model/workload/in
 import type { Terminal } from "../../command.ts";
 import { FlagSet } from "../../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
-import { WorkloadApiMissingError } from "../engine-api.ts";
 import type { DockerFlag } from "../flags.ts";
 import { attachToProject } from "./attach.ts";
 import { resolveImages } from "./images.ts";
@@ -315,17 +314,7 @@ async function startExitedReplicas(
       (stranded.has(row.id) || (hasExitedReplica(row, before) && hasExitedReplica(row, after))),
   );
   for (const { spec } of exited) terminal.print(`Starting service ${spec.Name}`);
-  try {
-    await setRunState(api, exited, "start");
-  } catch (error) {
-    if (!(error instanceof WorkloadApiMissingError)) throw error;
-    // An older leader can only replace all tasks of a service.
-    const services = exited.map(({ spec }) => ({
-      ...spec,
-      TaskTemplate: { ...spec.TaskTemplate, ForceUpdate: spec.TaskTemplate.ForceUpdate + 1 },
-    }));
-    await sendApplyRequest(api, { ...request, services, remove: [] });
-  }
+  await setRunState(api, exited, "start");
 }
 
 /** Returns the exit code 1 if one of the services is, or has, a sidecar with unpaired replicas. */

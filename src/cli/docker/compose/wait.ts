@@ -117,12 +117,10 @@ export async function waitForServices(
   const start = realClock.now();
   let lastActive = start;
   const excusedUntil = new Map<string, number>();
-  let first: NamespaceContents | undefined;
   for (;;) {
     const leftMs = timeoutMs > 0 ? start + timeoutMs - realClock.now() : undefined;
     const contents = await pollNamespace(api, terminal, project, leftMs);
-    first ??= contents;
-    const interruption = describeInterruption(contents, first, options);
+    const interruption = describeInterruption(contents, options);
     const fail = async (message: string): Promise<number> => {
       // The nodes learn of a rejection from the same write as this command, and may be slower.
       if (contents.services.some((row) => findRequestFailure(row.updateStatus)))
@@ -186,13 +184,9 @@ function printVerdict(terminal: Terminal, row: ServiceRow, before: NamespaceCont
   terminal.error(`${prefix}${row.spec.Name}: ${verdict.Text}`);
 }
 
-/**
- * Describes why a service will not reach the awaited revision, if there is such a service. `first`
- * is the state at the start of the wait, which names the revisions if an older leader did not.
- */
+/** Describes why a service will not reach the awaited revision, if there is such a service. */
 export function describeInterruption(
   contents: NamespaceContents,
-  first: NamespaceContents,
   { services, applied, before }: Pick<WaitOptions, "services" | "applied" | "before">,
 ): string | undefined {
   const deployed = applied?.filter(
@@ -205,8 +199,7 @@ export function describeInterruption(
       return `Service ${name} was rolled back: ${row.updateStatus?.message}`;
     const own = deployed?.find((object) => object.name === name);
     if (own === undefined) continue;
-    const revision = own.revision ?? first.services.find(({ id }) => id === own.id)?.specIndex;
-    if (row.id !== own.id || row.specIndex !== revision)
+    if (row.id !== own.id || row.specIndex !== own.revision)
       return `Service ${name} was superseded by another deployment; see kvorum service versions ${name}`;
   }
   return undefined;

@@ -6,7 +6,7 @@ import {
   type TranslatedProject,
   toLocatedComposeError,
 } from "../../../api/compose/index.ts";
-import { KvorumError } from "../../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import {
   type AgentClusterInventory,
   APPLY_BASIS_HEADER,
@@ -18,11 +18,7 @@ import {
   type ServiceLogRecord,
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
-import {
-  describeErrorResponse,
-  type EngineApiClient,
-  WorkloadApiMissingError,
-} from "../engine-api.ts";
+import { describeErrorResponse, type EngineApiClient } from "../engine-api.ts";
 
 /** The leader waits 15 s for the nodes' pulls in each attempt, which gives them five minutes. */
 const MAX_PREPARING_ATTEMPTS = 20;
@@ -69,7 +65,10 @@ function toWorkloadApiError(response: Pick<Answer, "status" | "headers" | "body"
   const failure = isJson ? (JSON.parse(text) as Partial<ControlFailure>) : {};
   if (failure.code !== undefined)
     return new ControlError(failure.code, failure.message ?? "", failure.object);
-  if ([404, 501].includes(response.status)) return new WorkloadApiMissingError();
+  if (response.status === 404)
+    return new BadRequestError(
+      "This command needs the HTTP API of a Kvorum agent; omit --engine-api",
+    );
   return new KvorumError(
     "unavailable",
     `Error response from the agent: ${describeErrorResponse(response)}`,
@@ -102,13 +101,9 @@ export async function sendApplyRequest(
 
 /** Lists the cluster's nodes and networks, and finds the agent's own node. */
 export async function readClusterInventory(api: EngineApiClient): Promise<AgentClusterInventory> {
-  try {
-    const inventory = await callWorkloadApi<AgentClusterInventory>(api, "cluster");
-    if (inventory.localNodeId !== "") return inventory;
-  } catch (error) {
-    if (!(error instanceof WorkloadApiMissingError)) throw error;
-  }
-  // The cluster is too old, or the agent is still becoming a node, which `/info` waits for.
+  const inventory = await callWorkloadApi<AgentClusterInventory>(api, "cluster");
+  if (inventory.localNodeId !== "") return inventory;
+  // The agent is still becoming a node, which `/info` waits for.
   const nodes = await api.list("/nodes");
   return {
     nodes: nodes.map(({ ID, Description }) => ({ id: ID, hostname: Description?.Hostname ?? "" })),

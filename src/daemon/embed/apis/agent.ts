@@ -13,7 +13,7 @@ import type {
 type FilterOptions = RequestOptions & Pick<ReadOptions, "filter">;
 
 interface OwnerOptions extends RequestOptions {
-  /** Identifies one of the processes that share an instance. Consul and older agents ignore it. */
+  /** Identifies one of the processes that share an instance. Consul ignores it. */
   readonly owner?: string | undefined;
 }
 

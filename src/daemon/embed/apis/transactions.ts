@@ -3,8 +3,8 @@ import {
   decodeKvPair,
   type KvPair,
   type KvWriteOptions,
-  toBytes,
   rejectUnknownFields,
+  toBytes,
   warnOnce,
 } from "../../../api/client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";

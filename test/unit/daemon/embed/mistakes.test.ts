@@ -72,7 +72,10 @@ describe("the typed client, when a program makes a mistake", () => {
   });
 
   it("refuses each option that it would ignore", async () => {
-    const refusal = (names: string) => ({ code: "bad-request", message: RegExp(`take ${names}\\.`) });
+    const refusal = (names: string) => ({
+      code: "bad-request",
+      message: RegExp(`take ${names}\\.`),
+    });
     assert.throws(() => new Client({ host: "a", secure: true } as never), refusal("host, secure"));
     await assert.rejects(client.health.service("a", { tag: "x" } as never), refusal("tag"));
     await assert.rejects(client.sessions.list({ filter: 'Name == "a"' }), refusal("filter"));

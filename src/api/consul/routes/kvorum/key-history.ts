@@ -1,4 +1,4 @@
-// These are routes of their own, because an older agent would ignore new parameters of /v1/kv and
+// These are routes of their own, because Consul would ignore new parameters of /v1/kv and
 // answer with current data. None responds with 404, so that status identifies such an agent.
 import { formatGoJsonTime, parseRfc3339Time } from "../../../../lib/platform/index.ts";
 import {

@@ -238,7 +238,9 @@ export class LastAnswers {
     this.#entries.delete(key);
     this.#emptyEntries.delete(key);
     const cache = countRows(entry.found) === 0 ? this.#emptyEntries : this.#entries;
-    cache.set(key, entry, { size: Math.ceil(estimateSizeBySampling([key, entry])) });
+    // Keep the newest answer even if it exceeds the capacity by itself.
+    const size = Math.min(Math.ceil(estimateSizeBySampling([key, entry])), cache.maxSize);
+    cache.set(key, entry, { size });
   }
 
   #serve(lookup: RemoteLookup): LookupResult | undefined {

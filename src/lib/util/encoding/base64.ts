@@ -4,8 +4,8 @@
  */
 export function findInvalidBase64Offset(text: string): number | undefined {
   const plain = text.replace(/[\r\n]/g, "");
-  if (/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(plain))
-    return undefined;
+  // A pattern that repeats a group of four would overflow the stack on a large value.
+  if (plain.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(plain)) return undefined;
   const invalidAt = plain.search(/[^A-Za-z0-9+/]/);
   if (invalidAt === -1) return plain.length - (plain.length % 4);
   const groupOffset = invalidAt % 4;

@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { resolve } from "node:path";
 import type { Endpoint } from "../../api/client/index.ts";
 import { loadConfig, localConfigFileSystem, localHostInfo } from "../../daemon/config/index.ts";
-import { initClusterOffline } from "../../daemon/lifecycle/index.ts";
+import { initClusterOffline } from "../../daemon/lifecycle/joining/offline-init.ts";
 import { createRealPlatform } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";

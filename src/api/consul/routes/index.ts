@@ -15,26 +15,15 @@ import { instanceRoutes } from "./instances.ts";
 import { internalRoutes } from "./internal.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
-import { applicationRoutes } from "./kvorum/applications.ts";
 import { backupRoutes } from "./kvorum/backups.ts";
 import { changeRoutes } from "./kvorum/changes.ts";
-import { composeRoutes } from "./kvorum/compose.ts";
-import { dockerEngineRoutes } from "./kvorum/engine.ts";
 import { journalRoutes } from "./kvorum/journal.ts";
 import { keyHistoryRoutes } from "./kvorum/key-history.ts";
-import { kubernetesRoutes } from "./kvorum/kubernetes.ts";
-import { kubernetesObjectRoutes } from "./kvorum/kubernetes-objects.ts";
-import { kubernetesRolloutRoute } from "./kvorum/kubernetes-rollout.ts";
 import { uiListRoutes } from "./kvorum/lists.ts";
 import { notificationRoutes } from "./kvorum/notifications.ts";
 import { overviewRoutes } from "./kvorum/overview.ts";
 import { probeRoutes } from "./kvorum/probes.ts";
-import { streamRoutes } from "./kvorum/streams.ts";
-import { usageRoutes } from "./kvorum/usage.ts";
-import { volumeObjectRoutes } from "./kvorum/volume-objects.ts";
-import { volumeTransferRoutes } from "./kvorum/volume-transfers.ts";
-import { workloadRoutes } from "./kvorum/workload.ts";
-import { workloadLogsRoute } from "./kvorum/workload-logs.ts";
+import { WORKLOAD_ROUTES } from "./kvorum/workload-routes.ts";
 import { meshRoutes } from "./mesh.ts";
 import { operatorRoutes } from "./operator.ts";
 import { operatorStateRoutes } from "./operator-state.ts";
@@ -78,19 +67,8 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...watchRoutes,
   ...changeRoutes,
   ...coordinateRoutes.map(serveApplications),
-  ...dockerEngineRoutes,
-  ...kubernetesRoutes,
-  kubernetesRolloutRoute,
-  ...kubernetesObjectRoutes,
-  ...workloadRoutes,
-  workloadLogsRoute,
-  ...applicationRoutes,
-  ...volumeObjectRoutes,
-  ...volumeTransferRoutes,
+  ...WORKLOAD_ROUTES,
   ...backupRoutes,
-  ...composeRoutes,
-  ...streamRoutes,
-  ...usageRoutes,
   ...aclRoutes.map(allowFastReads),
   ...configEntryRoutes,
   ...meshRoutes,

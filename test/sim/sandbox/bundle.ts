@@ -4,8 +4,12 @@ import { makeLimitsVariable } from "./variable-limits.ts";
 
 export const ROOT = join(import.meta.dirname, "../../..");
 
-/** Packages that read the time, use WebCrypto or keep a registry. The others load once. */
-const BUNDLED_PACKAGES = /^(@peculiar\/x509|tsyringe|jose|croner|tar-stream)$/;
+/**
+ * Packages that read the time, use WebCrypto, keep a registry, or have only a default export for ES
+ * modules. The others load once.
+ */
+const BUNDLED_PACKAGES =
+  /^(@peculiar\/x509|tsyringe|jose|croner|tar-stream|p-limit|p-map|yocto-queue)$/;
 
 const substitutions: Plugin = {
   name: "substitutions",

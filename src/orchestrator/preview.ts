@@ -1,7 +1,7 @@
 import { parseAddress } from "../lib/platform/index.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import type { MethodsWith } from "../model/index.ts";
+import type { MethodRequest, MethodsWith } from "../model/index.ts";
 import type { EngineRequest, NodeDescription, NodeRow } from "../model/workload/index.ts";
 import {
   deriveNodeId,
@@ -18,6 +18,8 @@ import { ServiceTaskCounter } from "./queries/task-counts.ts";
 
 export type PreviewMethod = MethodsWith<{ activation: "preview" }>;
 
+type SwarmRequest = MethodRequest<"Swarm.Request">;
+
 class WriteAttemptError extends KvorumError {}
 
 /**
@@ -31,6 +33,9 @@ export function createPreview(
   createEngineAdapter: EngineAdapterFactory,
 ): OrchestratorHandler<PreviewMethod> {
   return (method, request, call) => {
+    // The activation replaces the join secrets.
+    if (method === "Swarm.Request" && returnsJoinTokens((request as SwarmRequest).request))
+      return activate().then(({ handle }) => handle(method, request, call));
     const { options } = request;
     const control: ControlRunner = async (name, fields, checkPrivilege) => {
       const result = await tryWithoutWriting(context, (trial) =>
@@ -79,6 +84,10 @@ async function tryWithoutWriting<Result extends object>(
     if (error instanceof WriteAttemptError) return undefined;
     throw error;
   }
+}
+
+function returnsJoinTokens({ method, path, query }: EngineRequest): boolean {
+  return method === "GET" && path === "/swarm" && new URLSearchParams(query).get("tokens") !== "0";
 }
 
 function returnsDescriptions({ method, path, query }: EngineRequest): boolean {

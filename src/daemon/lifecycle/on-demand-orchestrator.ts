@@ -37,6 +37,7 @@ export function createOnDemandOrchestrator(
   /** The latest leadership term, and the orchestrator's start in it. */
   let leading: { readonly term: Scope; started?: Promise<OrchestratorService> } | undefined;
   let activation: Promise<void> | undefined;
+  let replacing: Promise<void> | undefined;
 
   const load = (): Promise<OrchestratorService> => {
     loading ??= options.load();
@@ -63,9 +64,7 @@ export function createOnDemandOrchestrator(
         throw new KvorumError("not-leader", "The new leader is not ready yet");
       context.logger.info("Starting the orchestrator, because a request needs it");
       const { signal } = leading.term;
-      activation = replaceJoinSecrets(context)
-        .then(options.startNode)
-        .then(() => waitForNodes(context, signal));
+      activation = options.startNode().then(() => waitForNodes(context, signal));
       // A later request tries again, for example under the next leader.
       activation.catch(() => (activation = undefined));
     }
@@ -76,6 +75,10 @@ export function createOnDemandOrchestrator(
     if (properties.activation === "object" && isDisabled()) throw createStoreOnlyError();
     if (properties.activation === "node" && isDisabled())
       throw createStoreOnlyError("permission-denied");
+    if (properties.activation === "node" && isInactiveLeader()) {
+      replacing ??= replaceJoinSecrets(context).finally(() => (replacing = undefined));
+      await replacing;
+    }
     if (properties.activation === "preview") {
       await activation;
       if (isInactiveLeader()) {
@@ -121,7 +124,7 @@ export function createOnDemandOrchestrator(
 }
 
 /**
- * Replaces the join secrets of a cluster from files before they first admit a node. Until then, any
+ * Replaces the join secrets of a cluster from files before its first node registers. Until then, any
  * caller may have saved a snapshot, which contains them.
  */
 async function replaceJoinSecrets(context: OrchestratorContext): Promise<void> {

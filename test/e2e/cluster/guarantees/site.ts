@@ -82,6 +82,7 @@ export class Site implements AsyncDisposable {
       server: isServer,
       retry_join: this.network.hosts.slice(0, SERVERS).map(({ address }) => address),
       retry_interval: "1s",
+      encrypt: Buffer.alloc(32, "k").toString("base64"),
       acl: { enabled: true, default_policy: "deny", tokens },
     };
     if (!isServer) return shared;

@@ -179,7 +179,7 @@ describe("the gossip key on the RPC port", () => {
         await start(scope, 1, callerSetup),
         await start(scope, 2, serverSetup),
       ];
-      if (outcome instanceof RegExp) return assert.rejects(caller.ask(server.rpc), outcome);
+      if (outcome instanceof RegExp) return await assert.rejects(caller.ask(server.rpc), outcome);
       assert.equal(await caller.ask(server.rpc), "s2");
       assert.deepEqual(server.listKeyIds().map(Boolean), [outcome === "key"]);
     });

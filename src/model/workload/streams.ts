@@ -86,10 +86,6 @@ export function isReadOnlyAction({ kind }: StreamAction): boolean {
   return kind === "logs" || kind === "image";
 }
 
-export function isEngineAction(action: StreamAction): action is EngineAction {
-  return !["exec", "attach", "connect", "dial", "logs", "prefetch"].includes(action.kind);
-}
-
 export type StreamAction =
   | ExecAction
   | EngineAction

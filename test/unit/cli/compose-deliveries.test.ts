@@ -51,7 +51,6 @@ const readCluster = (fields: object = {}): Exchange => ({
     nodes: [{ id: "a" }, { id: "b" }],
     networks: [],
     localNodeId: "a",
-    supportsDeliveries: true,
     ...fields,
   }),
 });

@@ -60,13 +60,12 @@ export async function publishFiles(
         (old) => old.ReadOnly && old.Source === Source && old.Target === Target,
       ),
     );
-    const prerequisite = options.supportsDeliveries ? "" : "upgrade all nodes and ";
     const packed = findWriter(workload, mounts) ?? (await packMounts(mounts));
     if (typeof packed === "string") services.push({ ...translated, pinReason: packed });
-    else if (!hasCopies && (!options.supportsDeliveries || (wasBound && !isForced(key, options))))
+    else if (!hasCopies && wasBound && !isForced(key, options))
       services.push({
         ...translated,
-        pinReason: `to copy the project's files, ${prerequisite}run up --force-recreate ${key}`,
+        pinReason: `to copy the project's files, run up --force-recreate ${key}`,
       });
     else
       services.push({

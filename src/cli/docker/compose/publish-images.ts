@@ -20,8 +20,6 @@ import { LocalDockerClient, type LocalImage } from "./local-engine.ts";
 
 export interface PublishOptions {
   readonly current: NamespaceContents;
-  /** False while some node is too old. Only services that already get deliveries then use them. */
-  readonly supportsDeliveries: boolean;
   /** The services whose tasks are replaced anyway. An empty list stands for all. */
   readonly forced: readonly string[] | undefined;
   readonly isDryRun: boolean;
@@ -108,7 +106,7 @@ function mayPublish(
   // Switching to a delivery tag replaces the tasks, so wait until they are replaced anyway.
   const isUnchanged =
     deployed?.Image === reference && deployed.Labels?.[IMAGE_ID_LABEL] === localId;
-  return options.supportsDeliveries && (isForced(key, options) || !isUnchanged);
+  return isForced(key, options) || !isUnchanged;
 }
 
 export function isForced(key: string, { forced }: PublishOptions): boolean {

@@ -241,10 +241,10 @@ export async function planDeployment(
     throw new BadRequestError("No service is selected; define one, or enable one with --profile");
   const current = await readNamespace(api, project.name);
   const inventory = await readClusterInventory(api);
-  const { nodes, networks, localNodeId: id, supportsDeliveries = false } = inventory;
+  const { nodes, networks, localNodeId: id } = inventory;
   checkExternalNetworks(workload, networks);
   const resolved = await resolveImages(call, workload, {
-    supportsDeliveries,
+    supportsDeliveries: true,
     resolve,
     named: args,
     build: flags.bool("build") ? "always" : flags.bool("no-build") ? "never" : "missing",
@@ -261,7 +261,6 @@ export async function planDeployment(
   });
   const delivery = {
     current,
-    supportsDeliveries,
     isDryRun,
     forced: flags.bool("force-recreate") ? args : undefined,
   };

@@ -241,7 +241,7 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
     await follow("Replace the containers");
     assert.match(await run("docker compose logs gossip-key"), /not enforced/);
     assert.equal(await admitsWithoutKey(), true);
-    await follow("Add the key to a cluster of 0.8.0");
+    await follow("Add the key to a cluster without one");
     await run("docker compose up --wait --force-recreate server1");
     assert.equal(await admitsWithoutKey(), false);
     await waitForWrites(writer, 10);

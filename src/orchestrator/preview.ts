@@ -1,7 +1,7 @@
 import { parseAddress } from "../lib/platform/index.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import type { MethodRequest, MethodsWith } from "../model/index.ts";
+import type { MethodsWith } from "../model/index.ts";
 import type { EngineRequest, NodeDescription, NodeRow } from "../model/workload/index.ts";
 import {
   deriveNodeId,
@@ -18,8 +18,6 @@ import { ServiceTaskCounter } from "./queries/task-counts.ts";
 
 export type PreviewMethod = MethodsWith<{ activation: "preview" }>;
 
-type SwarmRequest = MethodRequest<"Swarm.Request">;
-
 class WriteAttemptError extends KvorumError {}
 
 /**
@@ -33,9 +31,6 @@ export function createPreview(
   createEngineAdapter: EngineAdapterFactory,
 ): OrchestratorHandler<PreviewMethod> {
   return (method, request, call) => {
-    // The activation replaces the join secrets.
-    if (method === "Swarm.Request" && returnsJoinTokens((request as SwarmRequest).request))
-      return activate().then(({ handle }) => handle(method, request, call));
     const { options } = request;
     const control: ControlRunner = async (name, fields, checkPrivilege) => {
       const result = await tryWithoutWriting(context, (trial) =>
@@ -54,7 +49,11 @@ export function createPreview(
       control,
     };
     const dispatch = createDispatcher<PreviewMethod>(leader, {
-      "Swarm.Request": async ({ request }, { openChunks }) => {
+      "Swarm.Request": async (fields, { openChunks }) => {
+        const { request } = fields;
+        // The activation replaces the join secrets.
+        if (returnsJoinTokens(request))
+          return (await activate()).handle("Swarm.Request", fields, call);
         const descriptions = returnsDescriptions(request)
           ? await context.describeMembers?.()
           : undefined;

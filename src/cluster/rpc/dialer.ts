@@ -80,6 +80,7 @@ export class Dialer {
       new KvorumError(
         "unavailable",
         `Cannot reach server at ${link.remote}: ${error === undefined ? "connection closed" : getErrorMessage(error)}`,
+        { cause: error },
       ),
     );
   }

@@ -211,7 +211,8 @@ class Peer {
       },
       (error: unknown) => {
         this.#dialing = false;
-        this.#hasOtherKey = error instanceof KvorumError && error.detail === KEY_MISMATCH_DETAIL;
+        const cause = error instanceof KvorumError ? error.cause : undefined;
+        this.#hasOtherKey = cause instanceof KvorumError && cause.detail === KEY_MISMATCH_DETAIL;
         this.#failed(getErrorMessage(error));
       },
     );

@@ -45,15 +45,21 @@ export function isCommitting(evidence: Omit<StoreEvidence, "canReadNode">): bool
   return !evidence.isLeaderSilent && evidence.replication?.isStalled !== true;
 }
 
-/** Returns the names of the servers that have answered the survey, or else the leader's last poll. */
+/**
+ * Returns the names of the servers that have answered the survey, or else the leader's last poll.
+ * A server that rejects the gossip key has answered too.
+ */
 export function listAnsweringServers(
-  { replication, rpc }: ServerContext,
+  { raft, replication, rpc }: ServerContext,
   { survey }: StoreEvidence,
 ): ReadonlySet<string> {
   const answers =
     survey?.flatMap(({ stats }) => stats ?? []) ??
     replication.peerStats.filter(({ id }) => rpc.connectedTo(asNodeId(id)));
-  return new Set(answers.flatMap(({ name, hasLeft }) => (hasLeft ? [] : name)));
+  const rejecting = raft.status().configuration.servers.filter(({ id }) => rpc.hasOtherKey(id));
+  return new Set(
+    [...answers.filter(({ hasLeft }) => !hasLeft), ...rejecting].map(({ name }) => name),
+  );
 }
 
 /** Restates the failure of a server that answers, although gossip has lost it. */

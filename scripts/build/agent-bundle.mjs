@@ -136,6 +136,7 @@ async function convertChunk(text, ids) {
     format: "cjs",
     platform: "node",
     target: "node20",
+    minifySyntax: true,
     minifyWhitespace: true,
     lineLimit: 120,
     supported: { "dynamic-import": false },

@@ -4,13 +4,15 @@
 //     node OPTIONS compile.mjs BUNDLE COMMAND...
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
-import { deflateSync } from "node:zlib";
+import { brotliCompressSync, constants } from "node:zlib";
 import { getCachePath, load } from "../../dist/load.cjs";
 import { openChunks } from "../../dist/load-chunks.cjs";
 import { putFile } from "./put-file.mjs";
 
 /** Only a server imports these, and it does so at every start. */
 const SERVER_ENTRY_POINTS = ["startServerAgent", "createOnDemandOrchestrator"];
+/** Higher levels take over ten times as long, and save little. */
+const BROTLI_OPTIONS = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
 
 const [name, ...commands] = process.argv.slice(2);
 const terminal = { env: {}, write() {}, print() {}, error() {} };
@@ -50,7 +52,7 @@ async function runChunks() {
     const parts = scripts.map((script) =>
       startupScripts.has(script)
         ? script.createCachedData()
-        : deflateSync(script.createCachedData()),
+        : brotliCompressSync(script.createCachedData(), BROTLI_OPTIONS),
     );
     let end = 0;
     const index = parts.map(({ length }, id) => {

@@ -77,7 +77,7 @@ function openIndexed(path) {
   const index = JSON.parse(head.toString("utf8", "//".length, start));
   const read = (id) => {
     const bytes = readAt(start + index[id].offset, index[id].length);
-    return index[id].compressed ? require("node:zlib").inflateSync(bytes) : bytes;
+    return index[id].compressed ? require("node:zlib").brotliDecompressSync(bytes) : bytes;
   };
   return { index, read };
 }

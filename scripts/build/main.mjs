@@ -141,6 +141,7 @@ const cliOptions = {
   // Strip comments, because a single non-Latin-1 character doubles the memory that V8 uses for
   // the source.
   minifyWhitespace: true,
+  minifySyntax: true,
   lineLimit: 120,
   supported: { "dynamic-import": false },
   define: { "import.meta.url": "__url" },
@@ -177,7 +178,6 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
     ...cliOptions,
     entryPoints: { cli: "src/cli/main.ts" },
     plugins: [withoutAgent, withoutAwsSdk, directImports()],
-    minifySyntax: true,
   }),
   build({
     ...cliOptions,
@@ -227,6 +227,7 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
       banner: esmBanner,
       // An upgrade replaces the proxy only if this file has changed, so leave out unrelated code.
       plugins: [directImports()],
+      minifySyntax: true,
       minifyWhitespace: true,
       lineLimit: 120,
     }),

@@ -53,6 +53,8 @@ try {
     target: "node20",
     plugins: [directImports()],
     minifySyntax: true,
+    minifyWhitespace: true,
+    lineLimit: 120,
     logLevel: "warning",
   };
   const { metafile } = await build({ ...options, format: "esm", splitting: true, metafile: true });

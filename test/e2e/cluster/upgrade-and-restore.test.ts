@@ -275,6 +275,7 @@ describe("a secure, encrypted cluster of the previous release", () => {
     const directory = createTempDirectory("backup");
     t.after(() => removeDirectory(directory));
     const backup = join(directory, "backup.snap");
+    const keyFile = join(directory, "unlock.key");
     let [managementToken, appToken, expected] = ["", "", {}];
 
     {
@@ -294,13 +295,14 @@ describe("a secure, encrypted cluster of the previous release", () => {
         await checkWorks(swarm, appToken);
         expected = await readContents(swarm);
         await swarm.run("snapshot", "save", backup);
+        writeFileSync(keyFile, swarm.unlockKey);
       });
     }
 
     await using swarm = await Swarm.plan(PROGRAM);
     await withLogs(swarm.servers, async () => {
       await swarm.create();
-      await swarm.run("snapshot", "restore", backup);
+      await swarm.run("snapshot", "restore", `-key-file=${keyFile}`, backup);
       swarm.useToken(managementToken);
       assert.deepEqual(await readContents(swarm), expected);
       await checkWorks(swarm, appToken);

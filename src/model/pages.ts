@@ -37,7 +37,7 @@ export function acceptsPages(request: object): boolean {
 }
 
 /** Returns a copy of a response without `more`, in which `pages` are joined into one result. */
-export function joinPages<Response extends object>(
+function joinPages<Response extends object>(
   method: PagedMethodName,
   response: Response,
   pages: readonly unknown[],

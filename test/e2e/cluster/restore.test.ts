@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
@@ -10,6 +11,7 @@ import { until } from "../../support/until.ts";
 describe("restoring a backup of a secure cluster onto new machines", { timeout: 340_000 }, () => {
   const directory = createTempDirectory("restore");
   const backup = join(directory, "backup.snap");
+  const oldKeyFile = join(directory, "old.key");
   const machines: Machine[] = [];
   let network = "";
   let oldToken = "";
@@ -62,7 +64,8 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
     network = await freeLoopback();
     const [old, oldWorker] = await Promise.all([startMachine("h1"), startMachine("w1")]);
     await old.init();
-    await old.run(["swarm", "update", "--autolock", "--task-history-limit", "3"]);
+    const locked = await old.run(["swarm", "update", "--autolock", "--task-history-limit", "3"]);
+    writeFileSync(oldKeyFile, findUnlockKey(locked));
     await oldWorker.join(old, "worker");
     oldToken = old.token;
     await old.run(["kv", "put", "greeting", "hello"]);
@@ -124,7 +127,7 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
   });
 
   it("restores the data and the old tokens, and keeps the token used for the restore valid", async () => {
-    await h2.run(["snapshot", "restore", backup]);
+    await h2.run(["snapshot", "restore", `-key-file=${oldKeyFile}`, backup]);
     assert.equal(await worker.run(["kv", "get", "greeting"]), "hello");
     for (const machine of machines) machine.token = oldToken;
     assert.equal(await worker.run(["kv", "get", "greeting"]), "hello");

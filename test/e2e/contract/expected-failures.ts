@@ -15,6 +15,12 @@ export interface ExpectedFailure {
 
 export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
   {
+    page: "docs/guides/tutorial.md",
+    section: "9. Restore",
+    command: "kvorum snapshot restore",
+    upgradeStep: "A restore or a rewind keeps the cluster's current ACLs",
+  },
+  {
     page: "docs/guides/store-recovery.md",
     section: "Start an isolated server",
     command: "sudo ip netns exec drill kvorum kv get",

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { Readable } from "node:stream";
 import type { RaftLogEntry, RaftStorage, SnapshotMeta } from "../../../src/cluster/raft/index.ts";
 import { SNAPSHOT_BYTES_PER_FSYNC } from "../../../src/cluster/storage/limits.ts";
 import type { FileSystem } from "../../../src/lib/platform/index.ts";
@@ -32,6 +33,15 @@ export const DURABILITY_CHECKS: Readonly<Record<string, Check>> = {
       const writer = guard.wrap(await files.create(`${directory}/file`));
       await writer.write(CONTENT);
       await writer.sync();
+    },
+  ),
+  "keeps a saved snapshot": checkSurvival((files, directory, { writeSnapshotFile }) =>
+    writeSnapshotFile(files, `${directory}/saved.snap`, Readable.from([CONTENT])),
+  ),
+  "keeps a damaged file that it has rewritten": checkSurvival(
+    async (files, directory, { DataKeyring, reencryptDamagedFile }) => {
+      await files.replace(`${directory}/file`, CONTENT);
+      await reencryptDamagedFile(files, `${directory}/file`, new DataKeyring());
     },
   ),
   "has synced every file after a clean stop": checkCleanStop,

@@ -173,8 +173,7 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
     weather: { lossRate: 0, crashEveryMs: 0, partitionEveryMs: 800, partitionMs: [800, 1_600] },
     plant: {
       mayReadHere: (server) => {
-        if (server.number === 1 && server.node?.status().role === "leader")
-          server.process?.runClockAt(0.1);
+        server.process?.runClockAt(server.node?.status().role === "leader" ? 0.1 : 1);
         return server.node?.holdsLease() === true;
       },
     },

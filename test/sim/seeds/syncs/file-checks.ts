@@ -15,8 +15,6 @@ import {
 } from "../../../../src/daemon/config/index.ts";
 import { MirrorCache } from "../../../../src/daemon/embed/mirror-cache.ts";
 import { saveStateFile } from "../../../../src/daemon/recovery/index.ts";
-import type { NodeOptions } from "../../../../src/daemon/roles/options.ts";
-import { createSnapshotFiles } from "../../../../src/daemon/roles/snapshot-files.ts";
 import { createStore } from "../../../unit/daemon/backup/backed-up-store.ts";
 import type { SyncChecks } from "./sync-tracker.ts";
 
@@ -34,14 +32,6 @@ export const CHECKS: SyncChecks = {
     const { state, platform } = await createStore(t, directory);
     const built = { state, term: 1, configuration: { servers: [] } };
     await saveStateFile(platform, join(directory, "built.snap"), built);
-    tracker.assertSynced(directory);
-  },
-  "cluster/storage/saved-snapshots.ts": async (directory, tracker, t) => {
-    const { platform, saveSnapshot } = await createStore(t, directory);
-    const options = { config: { dataDir: directory }, platform } as unknown as NodeOptions;
-    await createSnapshotFiles(options, saveSnapshot).saveBeforeUpgrade(
-      new AbortController().signal,
-    );
     tracker.assertSynced(directory);
   },
   "daemon/embed/mirror-cache.ts": async (directory, tracker) => {

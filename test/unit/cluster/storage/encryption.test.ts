@@ -1,11 +1,15 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { copyFile, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { createReadStream } from "node:fs";
+import { copyFile, cp, mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { describe, it } from "node:test";
+import { openDamagedFile } from "../../../../src/cluster/storage/encryption/damaged-files.ts";
 import {
   DataEncryption,
+  decryptBackup,
   openDataDirectory,
   openLevelDbStorage,
   readDataKeys,
@@ -38,6 +42,40 @@ describe("encryption of the data directory", () => {
       await (await encryption.prepare(await server.key("second")))();
       await readDataKeys(rawFiles, path, encryption.masterKeys);
       await assert.rejects(readDataKeys(rawFiles, path, previous), { code: "config" });
+    });
+  });
+
+  it("encrypts the plain copies that it keeps, and loses none with a new key [slow]", async () => {
+    await using server = await TestDataDir.create();
+    const { directory } = server;
+    await server.use("", async ({ log, snapshots }) => {
+      await log.write(batch([markerEntry(1)]));
+      await saveSnapshot({ snapshots }, metaAt(1), Buffer.from(MARKER));
+    });
+    const plainFiles = new LocalFileSystem();
+    const set = await setAside(plainFiles, directory, ["log", "snapshots", "synced"]);
+    const [name = ""] = await readdir(join(set, "raft/snapshots"));
+    const damaged = join(directory, "raft/snapshots", `damaged-${name}`);
+    await cp(join(set, "raft/snapshots", name), damaged, { recursive: true });
+    const saved = join(directory, "before-upgrade.snap");
+    await writeFile(saved, MARKER);
+
+    await server.use(await server.key("first"), async ({ encryption }) => {
+      await server.waitUntilEncrypted();
+      await (await encryption.prepare(await server.key("second")))();
+      await server.waitUntilEncrypted();
+      assert.equal(await server.countFilesContaining(MARKER), 0);
+
+      const { rawFiles, masterKeys } = encryption;
+      assert.equal(await text(decryptBackup(createReadStream(saved), masterKeys)), MARKER);
+      for (const [root, copy] of [
+        [set, join(set, "raft/snapshots", name)],
+        [directory, damaged],
+      ] as const) {
+        const keys = (await readDataKeys(rawFiles, root, masterKeys)) ?? assert.fail(root);
+        const read = await openDamagedFile(rawFiles, join(copy, "state.bin"), keys);
+        assert.equal(String(await read(0, 1_000)), MARKER);
+      }
     });
   });
 

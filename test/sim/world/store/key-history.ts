@@ -62,8 +62,9 @@ class HistoryRun implements FeatureRun {
 
   async setUp(): Promise<void> {
     const api = this.#api;
+    // Past values need write access.
     if (api.world.plan.acls)
-      this.#readers.push(await api.withRules("historian", buildReaderRules(PREFIX)));
+      this.#readers.push(await api.withRules("historian", buildReaderRules(PREFIX, "write")));
     await this.#latest.setUp();
     if (api.random.chance(0.5))
       this.#isDurable = (await api.send("PUT", `kv-history/rule/${PREFIX}`)).status === 200;

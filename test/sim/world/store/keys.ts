@@ -16,8 +16,8 @@ export const FLAGS = ["0", "1", "4294967296", "9007199254740993", "1844674407370
 const LIFETIMES = ["300ms", "2s", "100h"];
 
 /** Returns the ACL rules of a reader that sees every key under `prefix` but the hidden ones. */
-export function buildReaderRules(prefix: string): string {
-  return `key_prefix "${prefix}" { policy = "read" }
+export function buildReaderRules(prefix: string, access: "read" | "write" = "read"): string {
+  return `key_prefix "${prefix}" { policy = "${access}" }
     key_prefix "${prefix}hidden/" { policy = "deny" }
     key "${prefix}b/hidden" { policy = "deny" }`;
 }

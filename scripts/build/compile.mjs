@@ -11,8 +11,8 @@ import { putFile } from "./put-file.mjs";
 
 /** Only a server imports these, and it does so at every start. */
 const SERVER_ENTRY_POINTS = ["startServerAgent", "createOnDemandOrchestrator"];
-/** Higher levels take over ten times as long, and save little. */
-const BROTLI_OPTIONS = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
+/** This level takes about 4 s of CPU time, and saves 100 KB over level 5. */
+const BROTLI_OPTIONS = { params: { [constants.BROTLI_PARAM_QUALITY]: 10 } };
 
 const [name, ...commands] = process.argv.slice(2);
 const terminal = { env: {}, write() {}, print() {}, error() {} };

@@ -203,6 +203,9 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
   build({
     ...options,
     entryPoints: ["src/agent/transfer/worker-main.ts"],
+    minifySyntax: true,
+    minifyWhitespace: true,
+    lineLimit: 120,
     format: "cjs",
     sourcemap: false,
     supported: { "dynamic-import": false },
@@ -210,6 +213,9 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
   build({
     ...options,
     entryPoints: [`src/agent/network/ingress/${PASSWORD_WORKER}`],
+    minifySyntax: true,
+    minifyWhitespace: true,
+    lineLimit: 120,
     format: "esm",
     sourcemap: false,
     banner: esmBanner,

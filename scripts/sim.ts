@@ -25,9 +25,9 @@ after the current seed, with its summary.
 const COVERED_DIRECTORIES = [
   "src/server",
   "src/agent/discovery",
-  "src/agent/tasks",
-  "src/orchestrator/plan",
-  "src/orchestrator/kubernetes",
+  "src/workloads/agent/tasks",
+  "src/workloads/orchestrator/plan",
+  "src/workloads/orchestrator/kubernetes",
 ];
 
 const { values } = parseArgs({

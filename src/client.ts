@@ -31,29 +31,31 @@ export {
   TransportError,
   type UndoPlan,
 } from "./api/client/index.ts";
-export type { AgentApi } from "./daemon/embed/apis/agent.ts";
+export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";
+export type { JsonValue } from "./lib/util/json.ts";
+export type { AgentApi } from "./library/apis/agent.ts";
 export type {
   CatalogApi,
   CatalogRegistration,
   HealthApi,
   InstanceOptions,
-} from "./daemon/embed/apis/catalog.ts";
-export type { EventApi, FireOptions, UserEvent } from "./daemon/embed/apis/events.ts";
-export type { ReadOptions, RequestOptions, WriteOptions } from "./daemon/embed/apis/request.ts";
-export type { Session, SessionApi, SessionDefinition } from "./daemon/embed/apis/sessions.ts";
-export type { StatusApi } from "./daemon/embed/apis/status.ts";
-export type { KvOperation, TransactionResult } from "./daemon/embed/apis/transactions.ts";
-export type * from "./daemon/embed/apis/types.ts";
+} from "./library/apis/catalog.ts";
+export type { EventApi, FireOptions, UserEvent } from "./library/apis/events.ts";
+export type { ReadOptions, RequestOptions, WriteOptions } from "./library/apis/request.ts";
+export type { Session, SessionApi, SessionDefinition } from "./library/apis/sessions.ts";
+export type { StatusApi } from "./library/apis/status.ts";
+export type { KvOperation, TransactionResult } from "./library/apis/transactions.ts";
+export type * from "./library/apis/types.ts";
 export type {
   Deployment,
   ObjectChange,
   Project,
   WorkloadApi,
   WorkloadTask,
-} from "./daemon/embed/apis/workloads.ts";
-export type { ServiceCallOptions } from "./daemon/embed/calls/custom-call.ts";
-export type { ServiceFetchOptions } from "./daemon/embed/calls/fetch.ts";
-export type { RetryOptions } from "./daemon/embed/calls/service-call.ts";
+} from "./library/apis/workloads.ts";
+export type { ServiceCallOptions } from "./library/calls/custom-call.ts";
+export type { ServiceFetchOptions } from "./library/calls/fetch.ts";
+export type { RetryOptions } from "./library/calls/service-call.ts";
 export type {
   ChangeOptions,
   KeyChange,
@@ -61,27 +63,25 @@ export type {
   KeyEvent,
   ServiceChange,
   ServiceEvent,
-} from "./daemon/embed/changes.ts";
-export { Client } from "./daemon/embed/client.ts";
-export type { DrainOptions } from "./daemon/embed/drain.ts";
-export type { ElectionOptions } from "./daemon/embed/election.ts";
-export type { FencedLock, Lock, LockOptions } from "./daemon/embed/lock.ts";
-export type { Mirror, MirrorOptions } from "./daemon/embed/mirror.ts";
+} from "./library/changes.ts";
+export { Client } from "./library/client.ts";
+export type { DrainOptions } from "./library/drain.ts";
+export type { ElectionOptions } from "./library/election.ts";
+export type { FencedLock, Lock, LockOptions } from "./library/lock.ts";
+export type { Mirror, MirrorOptions } from "./library/mirror.ts";
 export type {
   Registration,
   RegistrationDefinition,
   RegistrationOptions,
   ServiceRegistration,
-} from "./daemon/embed/registration.ts";
+} from "./library/registration.ts";
 export type {
   Instance,
   Resolver,
   ResolverOptions,
   ServiceResolver,
-} from "./daemon/embed/resolver.ts";
-export type { SettingsDocument, SettingsSchema } from "./daemon/embed/settings/schema.ts";
-export type { SettingsMirror, SettingsOptions } from "./daemon/embed/settings/settings.ts";
-export type { KeyUpdate } from "./daemon/embed/update.ts";
-export type { WatchOptions, WatchRequest } from "./daemon/embed/watch.ts";
-export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";
-export type { JsonValue } from "./lib/util/json.ts";
+} from "./library/resolver.ts";
+export type { SettingsDocument, SettingsSchema } from "./library/settings/schema.ts";
+export type { SettingsMirror, SettingsOptions } from "./library/settings/settings.ts";
+export type { KeyUpdate } from "./library/update.ts";
+export type { WatchOptions, WatchRequest } from "./library/watch.ts";

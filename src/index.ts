@@ -1,4 +1,4 @@
-import type { Agent, AgentConfig, AgentOptions, ConfigRequest } from "./daemon/embed/types.ts";
+import type { Agent, AgentConfig, AgentOptions, ConfigRequest } from "./library/types.ts";
 
 export * from "./client.ts";
 export type {
@@ -7,7 +7,7 @@ export type {
   AgentOptions,
   ConfigRequest,
   Settings,
-} from "./daemon/embed/types.ts";
+} from "./library/types.ts";
 
 // Server code is imported lazily, so that programs that only need a client start faster.
 
@@ -19,7 +19,7 @@ export type {
  * Example: `await using agent = await startAgent();`
  */
 export async function startAgent(options: AgentOptions = {}): Promise<Agent> {
-  return (await import("./daemon/embed/agent.ts")).startAgent(options);
+  return (await import("./library/agent.ts")).startAgent(options);
 }
 
 /**
@@ -27,5 +27,5 @@ export async function startAgent(options: AgentOptions = {}): Promise<Agent> {
  * `config` that names the source and setting.
  */
 export async function loadConfig(request: ConfigRequest = {}): Promise<AgentConfig> {
-  return (await import("./daemon/embed/config.ts")).loadConfig(request);
+  return (await import("./library/config.ts")).loadConfig(request);
 }

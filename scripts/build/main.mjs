@@ -72,15 +72,19 @@ const QUICK_MODULES = readdirSync(join(root, "src/cli/consul"))
   .map((file) => basename(file, ".ts"))
   .filter((name) => QUICK_COMMANDS.includes(name.split("-")[0]) && name !== "kv-export");
 
+const COMMAND_DIRECTORIES = [join(root, "src/cli"), join(root, "src/workloads/cli")];
+
 /** Leaves out the modules that the command line loads on demand, except these in `src/cli`. */
 function onlyCommands(modules) {
   const included = new Set(modules.map((name) => join(root, "src", "cli", `${name}.ts`)));
   return {
     name: "only-commands",
     setup(builder) {
-      builder.onResolve({ filter: /^\.\// }, ({ kind, importer, path, resolveDir }) => {
+      const filter = /^\.\/|\/workloads\/cli\//;
+      builder.onResolve({ filter }, ({ kind, importer, path, resolveDir }) => {
         const isCommand =
-          kind === "dynamic-import" && importer.startsWith(join(root, "src", "cli"));
+          kind === "dynamic-import" &&
+          COMMAND_DIRECTORIES.some((each) => importer.startsWith(each));
         return isCommand && !included.has(join(resolveDir, path)) ? { external: true } : undefined;
       });
     },
@@ -202,7 +206,7 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
   }),
   build({
     ...options,
-    entryPoints: ["src/agent/transfer/worker-main.ts"],
+    entryPoints: ["src/workloads/agent/transfer/worker-main.ts"],
     minifySyntax: true,
     minifyWhitespace: true,
     lineLimit: 120,
@@ -212,7 +216,7 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
   }),
   build({
     ...options,
-    entryPoints: [`src/agent/network/ingress/${PASSWORD_WORKER}`],
+    entryPoints: [`src/workloads/agent/network/ingress/${PASSWORD_WORKER}`],
     minifySyntax: true,
     minifyWhitespace: true,
     lineLimit: 120,
@@ -221,8 +225,8 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
     banner: esmBanner,
   }),
   ...[
-    "src/agent/network/proxy-process/main.ts",
-    "src/daemon/dns-proxy/main.ts",
+    "src/workloads/agent/network/proxy-process/main.ts",
+    "src/workloads/daemon/dns-proxy/main.ts",
     "src/cli/consul/lock/watchdog-main.ts",
   ].map((entry) =>
     build({

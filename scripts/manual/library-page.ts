@@ -6,16 +6,16 @@ import { cell, table } from "./markdown.ts";
 
 /** The expression that reaches each class, with the class's name and file. */
 const CLASSES = [
-  ["client", "Client", "daemon/embed/client.ts"],
+  ["client", "Client", "library/client.ts"],
   ["client.kv", "KvClient", "api/client/kv.ts"],
   ["client.history", "HistoryClient", "api/client/history.ts"],
-  ["client.agent", "AgentApi", "daemon/embed/apis/agent.ts"],
-  ["client.catalog", "CatalogApi", "daemon/embed/apis/catalog.ts"],
-  ["client.health", "HealthApi", "daemon/embed/apis/catalog.ts"],
-  ["client.sessions", "SessionApi", "daemon/embed/apis/sessions.ts"],
-  ["client.events", "EventApi", "daemon/embed/apis/events.ts"],
-  ["client.status", "StatusApi", "daemon/embed/apis/status.ts"],
-  ["client.workloads", "WorkloadApi", "daemon/embed/apis/workloads.ts"],
+  ["client.agent", "AgentApi", "library/apis/agent.ts"],
+  ["client.catalog", "CatalogApi", "library/apis/catalog.ts"],
+  ["client.health", "HealthApi", "library/apis/catalog.ts"],
+  ["client.sessions", "SessionApi", "library/apis/sessions.ts"],
+  ["client.events", "EventApi", "library/apis/events.ts"],
+  ["client.status", "StatusApi", "library/apis/status.ts"],
+  ["client.workloads", "WorkloadApi", "library/apis/workloads.ts"],
 ] as const;
 
 export function libraryPage(): string {

@@ -22,7 +22,11 @@ const E2E_DIRECTORIES = ["test/e2e/", "test/conformance/"];
 /** Simulations that are all slow, and so long that each file gets a process. */
 const SEEDS_DIRECTORY = "test/sim/seeds/";
 /** Tests that use no API whose behavior depends on the version of Node. */
-const PURE_DIRECTORIES = ["test/architecture/", "test/sim/", "test/unit/orchestrator/plan/"];
+const PURE_DIRECTORIES = [
+  "test/architecture/",
+  "test/sim/",
+  "test/unit/workloads/orchestrator/plan/",
+];
 
 /**
  * Maximum number of test files per process. The unit tests of a layer share a process because
@@ -64,7 +68,11 @@ function planJobs(files: readonly string[], suite: Suite | "all"): Job[] {
   for (const file of files) {
     if (suite === "unit" && hasOwnProcess(file)) continue;
     const directories = file.split("/").slice(0, -1);
-    const depth = file.startsWith("test/unit/") ? 3 : 2;
+    const depth = file.startsWith("test/unit/workloads/")
+      ? 4
+      : file.startsWith("test/unit/")
+        ? 3
+        : 2;
     const name = hasOwnProcess(file) ? file : directories.slice(0, depth).join("/");
     groups.set(name, [...(groups.get(name) ?? []), file]);
   }

@@ -102,7 +102,7 @@ export const SMOKE_TESTS = [
   "test/e2e/cluster/store-tour.test.ts",
   "test/e2e/docker/ingress.test.ts",
   "test/e2e/docker/tasks.test.ts",
-  "test/unit/agent/network/ingress/",
+  "test/unit/workloads/agent/network/ingress/",
 ];
 
 /** Returns the pass that runs an end-to-end file, or the slow tests of another file. */

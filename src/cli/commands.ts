@@ -1,7 +1,4 @@
-import { backupCommandGroup } from "./backups/group.ts";
-import { aclCommandGroup } from "./consul/acl/commands.ts";
-import { contextCommandGroup } from "./context/group.ts";
-import { composeCommandGroup } from "./docker/compose/group.ts";
+import { composeCommandGroup } from "../workloads/cli/docker/compose/group.ts";
 import {
   configCommandGroup,
   networkCommandGroup,
@@ -10,7 +7,11 @@ import {
   serviceCommandGroup,
   stackCommandGroup,
   swarmCommandGroup,
-} from "./docker/groups.ts";
+} from "../workloads/cli/docker/groups.ts";
+import { volumeCommandGroup } from "../workloads/cli/volumes/group.ts";
+import { backupCommandGroup } from "./backups/group.ts";
+import { aclCommandGroup } from "./consul/acl/commands.ts";
+import { contextCommandGroup } from "./context/group.ts";
 import { migrateCommandGroup } from "./migrate/group.ts";
 import { notifyCommandGroup } from "./notify/group.ts";
 import {
@@ -21,7 +22,6 @@ import {
   type LeafCommand,
   type UnimplementedCommand,
 } from "./tree.ts";
-import { volumeCommandGroup } from "./volumes/group.ts";
 
 export type { CommandGroup, LeafCommand, UnimplementedCommand } from "./tree.ts";
 
@@ -271,7 +271,7 @@ const tls: CommandGroup = {
     },
     renew: createLeafCommand(
       "Renews a route's ACME certificate (Kvorum only)",
-      async () => (await import("./docker/tls-renew.ts")).tlsRenewCommand,
+      async () => (await import("../workloads/cli/docker/tls-renew.ts")).tlsRenewCommand,
     ),
   },
 };
@@ -319,7 +319,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     ),
     init: createLeafCommand(
       "Initializes a secure cluster (Kvorum only)",
-      async () => (await import("./docker/init.ts")).initCommand,
+      async () => (await import("../workloads/cli/docker/init.ts")).initCommand,
     ),
     intention: createUnimplementedCommand("Works with Connect intentions"),
     join: createLeafCommand(
@@ -332,7 +332,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     ),
     kubeconfig: createLeafCommand(
       "Prints a configuration for kubectl and Helm (Kvorum only)",
-      async () => (await import("./kubeconfig.ts")).kubeconfigCommand,
+      async () => (await import("../workloads/cli/kubeconfig.ts")).kubeconfigCommand,
     ),
     keyring: createLeafCommand(
       "Manages gossip encryption keys",
@@ -385,7 +385,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     tls,
     top: createLeafCommand(
       "Shows the resource usage of nodes, services and tasks",
-      async () => (await import("./top.ts")).topCommand,
+      async () => (await import("../workloads/cli/top.ts")).topCommand,
     ),
     validate: createLeafCommand(
       "Checks configuration files",
@@ -402,6 +402,6 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     ),
     why: createLeafCommand(
       "Explains the state of a service, task or node",
-      async () => (await import("./docker/why.ts")).whyCommand,
+      async () => (await import("../workloads/cli/docker/why.ts")).whyCommand,
     ),
   };

@@ -6,10 +6,12 @@ import { listProjectFiles, omitTypeImports, parseImports, readProjectFile } from
 import {
   ALLOWED_IMPORTS,
   BASE_MODULES,
+  EXTENDED_MODULES,
   EXTRA_ENTRY_POINTS,
   findModule,
   LAYERS,
   PURE_MODULES,
+  WORKLOAD_IMPORTERS,
 } from "./modules.ts";
 
 /** This limit may only fall, so that the store stays readable without the orchestrator. */
@@ -57,6 +59,17 @@ describe("imports", () => {
     assert.deepEqual(violations, []);
   });
 
+  it("lead into the workloads only from the listed files, of which none is in the store's core", () => {
+    const importers = sources.filter(
+      (path) => !isInWorkloads(path) && listLocalImports(path).some(isInWorkloads),
+    );
+    assert.deepEqual(importers.toSorted(), WORKLOAD_IMPORTERS);
+    assert.deepEqual(
+      importers.filter((path) => /^src\/(lib|model|cluster|server)\//.test(path)),
+      [],
+    );
+  });
+
   it("bring no workload code into consensus, discovery or recovery", () => {
     const store = /^src\/(cluster|api\/dns|agent\/discovery|daemon\/recovery)\//;
     assert.deepEqual(listWorkloadImporters(store), []);
@@ -93,6 +106,7 @@ describe("the import checks", () => {
     assert.equal(checkImport("src/server/x.ts", "../cluster/raft/driver.ts").length, 1);
     assert.equal(checkImport("src/server/x.ts", "../../test/support/until.ts").length, 1);
     assert.equal(checkImport("src/server/state/x.ts", "node:fs").length, 1);
+    assert.equal(checkImport("src/cli/x.ts", "../workloads/cli/top.ts").length, 1);
     assert.equal(checkImport("src/cluster/raft/x.ts", "./core/core.ts").length, 0);
     assert.equal(checkImport("src/server/x.ts", "../lib/util/scope.ts").length, 0);
   });
@@ -107,6 +121,10 @@ function findForeignCode(path: string, source: string): readonly string[] {
   );
   const globals = source.match(/\b(Buffer|process)\.[a-z]\w*|\bsetImmediate\b/g) ?? [];
   return [...imports, ...globals].map((used) => `${path} uses ${used}`);
+}
+
+function isInWorkloads(path: string): boolean {
+  return path.startsWith("src/workloads/");
 }
 
 function listWorkloadImporters(directories: RegExp): readonly string[] {
@@ -133,10 +151,12 @@ function checkImport(path: string, specifier: string): readonly string[] {
   const imported = findModule(target);
   if (imported === undefined) return [`${path} imports ${specifier} from outside src/`];
   if (imported === importer || (BASE_MODULES.includes(imported) && importer !== "ui")) return [];
+  if (isInWorkloads(target) && WORKLOAD_IMPORTERS.includes(path)) return [];
   if (!ALLOWED_IMPORTS[importer]?.includes(imported))
     return [`${path}: ${importer} may not import ${imported}`];
   const isPublic =
     imported === `${importer}/core` ||
+    imported === EXTENDED_MODULES[importer] ||
     target === `src/${imported}/index.ts` ||
     EXTRA_ENTRY_POINTS.includes(target);
   return isPublic ? [] : [`${path} must import ${imported} through its index.ts`];

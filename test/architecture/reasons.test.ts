@@ -4,13 +4,13 @@ import { listProjectFiles, readProjectFile } from "./files.ts";
 
 /** These files receive text that has no code. The list may only shrink. */
 const PARSER_USERS = [
-  "src/cli/docker/converge.ts",
   "src/model/stored-explanations.ts",
-  "src/orchestrator/overview/stuck-objects.ts",
+  "src/workloads/cli/docker/converge.ts",
+  "src/workloads/orchestrator/overview/stuck-objects.ts",
 ];
 
 const WORKLOAD_CODE =
-  /^src\/(model\/workload|orchestrator|agent\/tasks|api\/compose|cli\/docker|server\/overview)\//;
+  /^src\/(model\/workload|cli\/docker|server\/overview|workloads\/(orchestrator|agent\/tasks|api\/compose|cli\/docker))\//;
 const TEXT = String.raw`\b(error|message|Err|Message|Text)`;
 const WORDING_CHECKS = [
   String.raw`${TEXT}\??\.(startsWith|endsWith|includes|match|split)\(`,

@@ -6,7 +6,7 @@ import { findUnsupervisedWork } from "./recurring-work.ts";
 const EXEMPTIONS_PATH = "test/architecture/unsupervised.txt";
 /** The modules that run in an agent, except the protocols and the library's client. */
 const AGENT_SOURCES =
-  /^src\/(server|orchestrator|agent|cluster\/storage|daemon(?!\/embed))\/.*\.ts$/;
+  /^src\/(server|agent|cluster\/storage|daemon|workloads\/(orchestrator|agent(?!\/archive)|daemon))\/.*\.ts$/;
 
 describe("recurring work", () => {
   it("runs as a supervised job, unless it is exempt for a stated reason [slow]", () => {

@@ -22,15 +22,15 @@ const STORED_NAME = new RegExp(
 /** The files that need the stored form, and the names that they may use. */
 const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   // Compares stored specs.
-  "src/orchestrator/plan/updates/spec-changes.ts": [...STORED_NAMES, "ContainerSpec"],
+  "src/workloads/orchestrator/plan/updates/spec-changes.ts": [...STORED_NAMES, "ContainerSpec"],
   // Translate task volumes to the engine's volumes and mounts.
-  "src/agent/tasks/docker/mounts.ts": VOLUME_FIELDS,
-  "src/agent/tasks/docker/volumes.ts": VOLUME_FIELDS,
-  "src/agent/tasks/file-volumes.ts": ["Volumes"],
+  "src/workloads/agent/tasks/docker/mounts.ts": VOLUME_FIELDS,
+  "src/workloads/agent/tasks/docker/volumes.ts": VOLUME_FIELDS,
+  "src/workloads/agent/tasks/file-volumes.ts": ["Volumes"],
   // Passes the check to Docker Engine, which merges it with the image's.
-  "src/agent/tasks/docker/container.ts": ["Healthcheck"],
+  "src/workloads/agent/tasks/docker/container.ts": ["Healthcheck"],
   // Builds the spec of an exec session.
-  "src/agent/tasks/streams/target.ts": ["ContainerSpec"],
+  "src/workloads/agent/tasks/streams/target.ts": ["ContainerSpec"],
 };
 
 const sources = listProjectFiles().filter((path) => /^src\/.*\.tsx?$/.test(path));
@@ -47,7 +47,7 @@ function listStoredNames(source: string): readonly string[] {
 describe("the view of a spec", () => {
   it("is the only way in which the planner and the runner read the fields that it covers", () => {
     const violations = sources
-      .filter((path) => /^src\/(orchestrator\/plan|agent\/tasks)\//.test(path))
+      .filter((path) => /^src\/workloads\/(orchestrator\/plan|agent\/tasks)\//.test(path))
       .flatMap((path) =>
         listStoredNames(readProjectFile(path))
           .filter((name) => !EXCEPTIONS[path]?.includes(name))

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { listProjectFiles, readProjectFile } from "./files.ts";
 
 const ALLOWED_PATHS = [
-  "src/orchestrator/plan/volumes/resolver/",
+  "src/workloads/orchestrator/plan/volumes/resolver/",
   "src/server/state/workloads/restore/legacy-volumes.ts",
 ];
 /** These files declare each field's type, and its source in a restore. */

@@ -8,10 +8,6 @@ import { QueryParams } from "../../src/api/consul/query.ts";
 import { resolveRequestTarget } from "../../src/api/consul/resolve.ts";
 import { HTTP_API_ROUTES } from "../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../src/api/consul/table.ts";
-import { parseJsonBody } from "../../src/api/docker/body.ts";
-import { decodeGoJson } from "../../src/api/docker/swarm/schemas/go-schema.ts";
-import { serviceSpecGoSchema } from "../../src/api/docker/swarm/schemas/service.ts";
-import { parseEngineRequestTarget } from "../../src/api/docker/target.ts";
 import {
   DockerFrameReader,
   encodeDockerFrame,
@@ -24,6 +20,10 @@ import {
   encodeCheckDefinition,
   encodeServiceDefinition,
 } from "../../src/model/index.ts";
+import { parseJsonBody } from "../../src/workloads/api/docker/body.ts";
+import { decodeGoJson } from "../../src/workloads/api/docker/swarm/schemas/go-schema.ts";
+import { serviceSpecGoSchema } from "../../src/workloads/api/docker/swarm/schemas/service.ts";
+import { parseEngineRequestTarget } from "../../src/workloads/api/docker/target.ts";
 import { assertSame, tryParse } from "./assertions.ts";
 import type { FuzzTarget } from "./fuzz.ts";
 

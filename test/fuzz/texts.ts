@@ -1,12 +1,4 @@
 import assert from "node:assert/strict";
-import { ExpansionBudget } from "../../src/api/compose/budget.ts";
-import { ComposeError, DiagnosticCollector } from "../../src/api/compose/diagnostics.ts";
-import { createVariableScope } from "../../src/api/compose/project/environment.ts";
-import { mergeMappings } from "../../src/api/compose/project/merge.ts";
-import { composeFileSchema } from "../../src/api/compose/schema/file.ts";
-import { parseEnvFile } from "../../src/api/compose/syntax/env-file.ts";
-import { interpolateYamlDocument } from "../../src/api/compose/syntax/interpolate.ts";
-import { parseYaml } from "../../src/api/compose/syntax/yaml.ts";
 import { parseHcl } from "../../src/lib/hcl/index.ts";
 import { JsonSyntaxError, parseSingleJsonValue } from "../../src/lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
@@ -18,6 +10,14 @@ import {
   nodeFilterType,
   serviceHealthFilterType,
 } from "../../src/model/filter/index.ts";
+import { ExpansionBudget } from "../../src/workloads/api/compose/budget.ts";
+import { ComposeError, DiagnosticCollector } from "../../src/workloads/api/compose/diagnostics.ts";
+import { createVariableScope } from "../../src/workloads/api/compose/project/environment.ts";
+import { mergeMappings } from "../../src/workloads/api/compose/project/merge.ts";
+import { composeFileSchema } from "../../src/workloads/api/compose/schema/file.ts";
+import { parseEnvFile } from "../../src/workloads/api/compose/syntax/env-file.ts";
+import { interpolateYamlDocument } from "../../src/workloads/api/compose/syntax/interpolate.ts";
+import { parseYaml } from "../../src/workloads/api/compose/syntax/yaml.ts";
 import { CHECKED, NODES } from "../unit/model/filter/rows.ts";
 import { assertSame, tryParse } from "./assertions.ts";
 import type { FuzzTarget } from "./fuzz.ts";

@@ -8,8 +8,8 @@ import {
   buildSample,
   runSeconds,
   startAutoscaler,
-} from "../unit/orchestrator/autoscale/support.ts";
-import { FakeSwarm, seeded } from "../unit/orchestrator/support/fake-swarm.ts";
+} from "../unit/workloads/orchestrator/autoscale/support.ts";
+import { FakeSwarm, seeded } from "../unit/workloads/orchestrator/support/fake-swarm.ts";
 
 const SEEDS = Number(process.env["KVORUM_AUTOSCALE_SEEDS"] ?? 3);
 const NODES = ["n1", "n2", "n3"];

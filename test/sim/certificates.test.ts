@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { describe, it } from "node:test";
-import { runNodeCertificateRenewal } from "../../src/daemon/lifecycle/identity.ts";
 import type { AgentIdentity } from "../../src/daemon/roles/agent-security.ts";
 import { getCertificateGracePeriodMs } from "../../src/daemon/roles/certificates/certificate-expiry.ts";
 import { createCertificateSigner } from "../../src/daemon/roles/certificates/certificate-signer.ts";
@@ -9,6 +8,7 @@ import { createCa, createCsr, isCertificateExpired } from "../../src/lib/pki/ind
 import { JobSupervisor } from "../../src/lib/platform/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
 import type { WorkloadStateView } from "../../src/server/state/index.ts";
+import { runNodeCertificateRenewal } from "../../src/workloads/daemon/identity.ts";
 import { SimProcess } from "./engine/process.ts";
 import { SimRandom } from "./engine/random.ts";
 import { Scheduler } from "./engine/scheduler.ts";

@@ -5,12 +5,12 @@ import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { connect, type TLSSocket } from "node:tls";
 import { WebSocket } from "ws";
-import { KubernetesApiServer } from "../../src/api/kubernetes/index.ts";
 import type { RunningServer } from "../../src/daemon/roles/index.ts";
 import { createCa, issueCertificate } from "../../src/lib/pki/index.ts";
 import { type AuditRecord, createRealPlatform } from "../../src/lib/platform/index.ts";
 import { Scope } from "../../src/lib/util/scope.ts";
 import { getNestedField } from "../../src/model/kubernetes/schema/index.ts";
+import { KubernetesApiServer } from "../../src/workloads/api/kubernetes/index.ts";
 
 const ADMIN_TOKEN = "admin-token";
 export const CORE = "/api/v1/namespaces/default";

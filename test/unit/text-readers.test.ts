@@ -6,8 +6,6 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { ResticClient } from "../../src/agent/backup/restic.ts";
-import { translateUploadedProject } from "../../src/api/compose/index.ts";
 import { loadTlsOptions } from "../../src/cli/api-flags.ts";
 import { readContexts } from "../../src/cli/context/store.ts";
 import { readTextFile } from "../../src/cli/input.ts";
@@ -24,11 +22,13 @@ import { Client } from "../../src/index.ts";
 import { readCaBundle } from "../../src/lib/aws/environment.ts";
 import { type FileSystem, realClock } from "../../src/lib/platform/index.ts";
 import { decodeText } from "../../src/lib/util/encoding/text-file.ts";
-import { openAcmeSession } from "../../src/orchestrator/acme/client.ts";
+import { ResticClient } from "../../src/workloads/agent/backup/restic.ts";
+import { translateUploadedProject } from "../../src/workloads/api/compose/index.ts";
+import { openAcmeSession } from "../../src/workloads/orchestrator/acme/client.ts";
 import { listProjectFiles, readProjectFile } from "../architecture/files.ts";
 import { createTempDirectory } from "../support/processes.ts";
 import { TEXT_ENCODINGS } from "../support/text-encodings.ts";
-import { app, getContainer } from "./api/compose/support.ts";
+import { app, getContainer } from "./workloads/api/compose/support.ts";
 
 const directory = createTempDirectory("text-readers");
 const KEY = Buffer.alloc(32, 1).toString("base64");
@@ -152,7 +152,7 @@ const READERS: readonly Reader[] = [
       }),
   },
   {
-    source: "src/api/compose/project/files.ts",
+    source: "src/workloads/api/compose/project/files.ts",
     what: "a project's .env",
     text: "A=café\nB=2\n",
     async read(content) {
@@ -162,7 +162,7 @@ const READERS: readonly Reader[] = [
     },
   },
   {
-    source: "src/daemon/embed/client.ts",
+    source: "src/library/client.ts",
     what: "the library's tokenFile",
     text: "secret\n",
     read: (content) => readSentToken(save("token", content)),
@@ -191,13 +191,13 @@ const READERS: readonly Reader[] = [
     isLossy: true,
   },
   {
-    source: "src/agent/backup/restic.ts",
+    source: "src/workloads/agent/backup/restic.ts",
     what: "backup.environment_file",
     text: "# S3\nNAME=café\n",
     read: (content) => readResticVariable(serve(content)),
   },
   {
-    source: "src/orchestrator/acme/client.ts",
+    source: "src/workloads/orchestrator/acme/client.ts",
     what: "acme.ca_file",
     text: PEM,
     read: (content) => readAcmeCa(serve(content)),
@@ -259,9 +259,9 @@ const READERS: readonly Reader[] = [
 
 /** These decode a request or a stored value rather than a file. Their own tests cover that. */
 const OTHER_CALLERS = [
-  "src/api/compose/upload.ts",
-  "src/api/kubernetes/body.ts",
-  "src/daemon/embed/settings/document.ts",
+  "src/workloads/api/compose/upload.ts",
+  "src/workloads/api/kubernetes/body.ts",
+  "src/library/settings/document.ts",
 ];
 
 describe("the readers of a user's text file", () => {

@@ -1,20 +1,20 @@
-import type {
-  TaskDriver,
-  TaskRegistrar,
-  TaskRuntimeInfo,
-} from "../../../src/agent/tasks/interfaces.ts";
-import { RemovalTracker } from "../../../src/agent/tasks/removal-tracker.ts";
-import { TaskStatusReporter } from "../../../src/agent/tasks/reporter.ts";
-import { TaskManager } from "../../../src/agent/tasks/tasks.ts";
 import { RpcTransport } from "../../../src/cluster/rpc/index.ts";
-import { AssignmentWatcher } from "../../../src/daemon/lifecycle/node/assignment-watcher.ts";
-import { sendNodeReport } from "../../../src/daemon/lifecycle/node/node-calls.ts";
 import { RemoteBackend } from "../../../src/daemon/roles/remote-backend.ts";
 import { type KnownServer, ServerList } from "../../../src/daemon/roles/server-list.ts";
 import type { Platform } from "../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { NodeDescription } from "../../../src/model/workload/index.ts";
+import type {
+  TaskDriver,
+  TaskRegistrar,
+  TaskRuntimeInfo,
+} from "../../../src/workloads/agent/tasks/interfaces.ts";
+import { RemovalTracker } from "../../../src/workloads/agent/tasks/removal-tracker.ts";
+import { TaskStatusReporter } from "../../../src/workloads/agent/tasks/reporter.ts";
+import { TaskManager } from "../../../src/workloads/agent/tasks/tasks.ts";
+import { AssignmentWatcher } from "../../../src/workloads/daemon/node/assignment-watcher.ts";
+import { sendNodeReport } from "../../../src/workloads/daemon/node/node-calls.ts";
 import { retryRequest } from "./retry.ts";
 
 export interface AgentOptions {

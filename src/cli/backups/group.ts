@@ -1,6 +1,6 @@
 import { type CommandGroup, fromModule } from "../tree.ts";
 
-const fromRepository = fromModule(() => import("./repository.ts"));
+const fromRepository = fromModule(() => import("../../workloads/cli/backups/repository.ts"));
 const fromVerify = fromModule(() => import("./verify.ts"));
 
 export const backupCommandGroup: CommandGroup = {

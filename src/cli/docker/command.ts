@@ -8,9 +8,9 @@ import { DEFAULT_CONTEXT } from "../context/store.ts";
 import { withEscapedOutput } from "../escape.ts";
 import { FlagError, FlagSet, HelpRequest } from "../flags.ts";
 import { wrapText } from "../usage.ts";
-import { findFlagAlternative } from "./compose/unsupported.ts";
 import { ENGINE_API_PREFIX, EngineApiClient, EngineResponseError } from "./engine-api.ts";
 import { type DockerFlag, parseDockerFlags } from "./flags.ts";
+import { findFlagAlternative } from "./unsupported.ts";
 
 /** The context passed to a Docker-style command. */
 export interface DockerCommandContext {

@@ -12,10 +12,10 @@ import type { Scope } from "../../lib/util/scope.ts";
 import { DESCRIPTION_REQUEST_EVENT, USAGE_REQUEST_EVENT } from "../../model/index.ts";
 import { ACTIVATION_TABLES, areWorkloadsActive, isOrchestratorInUse } from "../../server/index.ts";
 import { WatchSet } from "../../server/state/index.ts";
+import { fetchIsEnabled } from "../../workloads/daemon/node/node-calls.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, REQUESTED_SAMPLING_MS } from "./limits.ts";
-import { fetchIsEnabled } from "./node/node-calls.ts";
 import type { RestartableAgent } from "./restartable-agent.ts";
 
 /**
@@ -89,11 +89,18 @@ function reportOnRequest(
   dockerHost: string | undefined,
 ): Disposable | undefined {
   const sample = async (): Promise<void> => {
-    using _monitor = (await import("./node/usage.ts")).createUsageMonitor(agent, platform);
+    using _monitor = (await import("../../workloads/daemon/node/usage.ts")).createUsageMonitor(
+      agent,
+      platform,
+    );
     await sleepUnlessAborted(platform.clock, REQUESTED_SAMPLING_MS, scope.signal);
   };
   const describe = async (): Promise<void> =>
-    (await import("./node/description.ts")).reportDescription(agent, platform, dockerHost);
+    (await import("../../workloads/daemon/node/description.ts")).reportDescription(
+      agent,
+      platform,
+      dockerHost,
+    );
   const reporters = new Map([
     [USAGE_REQUEST_EVENT, sample],
     [DESCRIPTION_REQUEST_EVENT, describe],

@@ -13,7 +13,7 @@ import type {
   NodeAdmissionRequest,
   NodeRole,
 } from "../../model/workload/index.ts";
-import type { ClusterOptions } from "../../orchestrator/index.ts";
+import type { ClusterOptions } from "../../workloads/orchestrator/index.ts";
 import type { AgentIdentity } from "../roles/index.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";
 

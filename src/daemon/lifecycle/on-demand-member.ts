@@ -1,13 +1,13 @@
 import { Readable } from "node:stream";
 import type { SwarmMember } from "../../api/consul/index.ts";
-import { isLogsRequest } from "../../api/docker/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { EngineNode, EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { createStoreOnlyError, deriveNodeId } from "../../server/index.ts";
+import { isLogsRequest } from "../../workloads/api/docker/index.ts";
+import { isLocalSwarmRoute } from "../../workloads/daemon/node/local-routes.ts";
+import { checkWorkloadsActive } from "../../workloads/daemon/node/node-calls.ts";
+import type { NodeRuntime } from "../../workloads/daemon/node/node-runtime.ts";
 import { withDefaultToken } from "../roles/index.ts";
-import { isLocalSwarmRoute } from "./node/local-routes.ts";
-import { checkWorkloadsActive } from "./node/node-calls.ts";
-import type { NodeRuntime } from "./node/node-runtime.ts";
 import type { RestartableAgent } from "./restartable-agent.ts";
 
 export interface OnDemandMemberOptions {
@@ -101,7 +101,7 @@ async function startMemberIfActive(
 }
 
 async function refuseAsNonManager({ joined }: RestartableAgent): Promise<EngineResponse> {
-  return (await import("./local-requests.ts")).buildNotManagerResponse(joined);
+  return (await import("../../workloads/daemon/local-requests.ts")).buildNotManagerResponse(joined);
 }
 
 async function askLeader(

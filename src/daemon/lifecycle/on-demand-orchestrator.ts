@@ -3,7 +3,6 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { RPC_METHODS } from "../../model/index.ts";
 import { generateSwarmId, type WorkloadChange } from "../../model/workload/index.ts";
-import { bootstrapSwarm, type ClusterOptions } from "../../orchestrator/index.ts";
 import {
   ACTIVATION_TABLES,
   areWorkloadsActive,
@@ -13,6 +12,7 @@ import {
   type OrchestratorMethod,
   type OrchestratorService,
 } from "../../server/index.ts";
+import { bootstrapSwarm, type ClusterOptions } from "../../workloads/orchestrator/index.ts";
 import { ACTIVATION_POLL_INTERVAL_MS, ACTIVATION_TIMEOUT_MS } from "./limits.ts";
 
 export interface OnDemandOrchestratorOptions {
@@ -82,7 +82,7 @@ export function createOnDemandOrchestrator(
     if (properties.activation === "preview") {
       await activation;
       if (isInactiveLeader()) {
-        const { createDockerPreview } = await import("./orchestrator.ts");
+        const { createDockerPreview } = await import("../../workloads/daemon/orchestrator.ts");
         return createDockerPreview(context, () => activate().then(get)) as OrchestratorHandler;
       }
     }

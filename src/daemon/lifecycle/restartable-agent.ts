@@ -251,7 +251,7 @@ async function startWithMembership(
         onDemand.createOnDemandOrchestrator(context, {
           cluster,
           load: async () =>
-            (await import("./orchestrator.ts")).createDockerOrchestrator(
+            (await import("../../workloads/daemon/orchestrator.ts")).createDockerOrchestrator(
               { ...context, derivesNodeIds: isConfigured, isSwarm: cluster.restricted },
               {
                 ...cluster,

@@ -1,15 +1,15 @@
 import { join } from "node:path";
-import { toHostGauges } from "../../agent/usage/index.ts";
 import { DataEncryption } from "../../cluster/storage/index.ts";
 import type { RealPlatform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
+import { toHostGauges } from "../../workloads/agent/usage/index.ts";
+import type { NodeRuntime } from "../../workloads/daemon/node/node-runtime.ts";
+import type { AgentEnvironment } from "../../workloads/daemon/node/task-runner.ts";
 import type { NetInterface } from "../config/index.ts";
 import { disposeWithinTimeout, type RunningAgent, type StopReason } from "../roles/index.ts";
 import { startsAsNode, waitAcrossRestarts } from "./activation.ts";
 import { MembershipFile } from "./membership.ts";
-import type { NodeRuntime } from "./node/node-runtime.ts";
-import type { AgentEnvironment } from "./node/task-runner.ts";
 import { createOnDemandMember } from "./on-demand-member.ts";
 import { RestartableAgent, type RestartableAgentOptions } from "./restartable-agent.ts";
 
@@ -58,16 +58,17 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
   scope.defer(() => stopPart("overlay networks", overlayScope));
   let preparing: Promise<(agent: RestartableAgent) => NodeRuntime> | undefined;
   const prepare = (): NonNullable<typeof preparing> =>
-    (preparing ??= import("./node/node-runtime.ts").then(({ prepareNodeRuntime }) =>
-      prepareNodeRuntime(overlayScope, {
-        file,
-        platform,
-        interfaces,
-        environment,
-        encryption,
-        dataDir,
-        engine,
-      }),
+    (preparing ??= import("../../workloads/daemon/node/node-runtime.ts").then(
+      ({ prepareNodeRuntime }) =>
+        prepareNodeRuntime(overlayScope, {
+          file,
+          platform,
+          interfaces,
+          environment,
+          encryption,
+          dataDir,
+          engine,
+        }),
     ));
   let inner: RestartableAgent | undefined;
   let runtime: NodeRuntime | undefined;

@@ -89,7 +89,9 @@ export async function startAgentComponents(
   });
   const local = await startLocalAgent(agent, { backend: backends.own, listening }, options, scope);
   const backups =
-    config.backup.repository === "" ? undefined : await import("./backups/repository.ts");
+    config.backup.repository === ""
+      ? undefined
+      : await import("../../workloads/daemon/backup-repository.ts");
   const store = backups?.createBackupStore(
     backups.openRepository(config, platform),
     platform.clock,

@@ -18,5 +18,3 @@ export const CERTIFICATE_RENEWAL_RETRY_MS = 1_000;
  */
 export const REQUEST_LIMIT_BURST_SECONDS = 10;
 export const REQUEST_LIMIT_LOG_INTERVAL_MS = 10_000;
-/** A running restic renews its lock every five minutes, so one that lasts this long is abandoned. */
-export const ABANDONED_LOCK_AGE_MS = 420_000;

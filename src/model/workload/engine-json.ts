@@ -1,5 +1,5 @@
 /**
- * The responses of the Swarm routes of Docker's Engine API. `api/docker` writes them, and the CLI
+ * The responses of the Swarm routes of Docker's Engine API. `workloads/api/docker` writes them, and the CLI
  * and the web UI read them. As in Go, an optional field is absent if its value is zero. Times are
  * in RFC 3339 format. Some fields that only Docker clients read are not declared.
  */

@@ -693,7 +693,7 @@ export interface VolumeRow extends Row {
   readonly transfer?: VolumeTransfer;
 }
 
-/** A volume's current or last move, export or import. See `orchestrator/transfers`. */
+/** A volume's current or last move, export or import. See `workloads/orchestrator/transfers`. */
 export interface VolumeTransfer {
   /** Volumes that move together share an ID. */
   readonly id: string;

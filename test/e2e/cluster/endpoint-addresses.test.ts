@@ -2,9 +2,6 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
-import { deriveContainerMac } from "../../../src/agent/network/overlay/forwarding-table.ts";
-import type { OverlayNetworkManager } from "../../../src/agent/network/overlay/index.ts";
-import { openLocalOverlay } from "../../../src/daemon/lifecycle/node/node-runtime.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type {
@@ -12,13 +9,16 @@ import type {
   NodeNetworks,
   TaskRoutingInfo,
 } from "../../../src/model/workload/index.ts";
+import { deriveContainerMac } from "../../../src/workloads/agent/network/overlay/forwarding-table.ts";
+import type { OverlayNetworkManager } from "../../../src/workloads/agent/network/overlay/index.ts";
+import { openLocalOverlay } from "../../../src/workloads/daemon/node/node-runtime.ts";
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
 import { until } from "../../support/until.ts";
 import {
   buildEndpoint,
   buildTask,
   TestRouter,
-} from "../../unit/agent/network/proxy/test-router.ts";
+} from "../../unit/workloads/agent/network/proxy/test-router.ts";
 
 const VIRTUAL_IP = "10.96.0.5";
 const NETWORK = {

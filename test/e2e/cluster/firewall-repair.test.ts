@@ -3,10 +3,6 @@ import { execFile, spawn } from "node:child_process";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { after, before, describe, it } from "node:test";
-import {
-  TrafficRouter,
-  type TrafficRouterOptions,
-} from "../../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type {
@@ -14,6 +10,10 @@ import type {
   ServiceRoutingInfo,
   TaskRow,
 } from "../../../src/model/workload/index.ts";
+import {
+  TrafficRouter,
+  type TrafficRouterOptions,
+} from "../../../src/workloads/agent/network/proxy/index.ts";
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
 import { until } from "../../support/until.ts";
 

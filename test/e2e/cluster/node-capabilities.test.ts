@@ -7,7 +7,7 @@ import { verifyReplicas } from "../../support/final-verification.ts";
 import { Machine } from "../../support/machine.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
-import { MockEngine } from "../../unit/agent/tasks/mock-engine.ts";
+import { MockEngine } from "../../unit/workloads/agent/tasks/mock-engine.ts";
 
 describe("agents without a usable engine", { timeout: 300_000 }, () => {
   const directory = createTempDirectory("caps");

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { request } from "node:http";
 import { text } from "node:stream/consumers";
 import { after, describe, it } from "node:test";
-import type { OverlayNetworkManager } from "../../../src/agent/network/overlay/index.ts";
-import { openLocalOverlay } from "../../../src/daemon/lifecycle/node/node-runtime.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { NodeNetworks, ServiceRoutingInfo } from "../../../src/model/workload/index.ts";
+import type { OverlayNetworkManager } from "../../../src/workloads/agent/network/overlay/index.ts";
+import { openLocalOverlay } from "../../../src/workloads/daemon/node/node-runtime.ts";
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
 import { until } from "../../support/until.ts";
 

@@ -5,7 +5,7 @@ import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
-import { IDLE_SCRIPT, quickProbe } from "../../unit/agent/tasks/supervised.ts";
+import { IDLE_SCRIPT, quickProbe } from "../../unit/workloads/agent/tasks/supervised.ts";
 import { buildBusyboxArchive, missingForEngine } from "./daemon.ts";
 import { Host } from "./host.ts";
 

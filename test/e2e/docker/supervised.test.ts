@@ -7,8 +7,8 @@ import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
-import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { FakeServers, NODE, task as swarmTask } from "../../unit/agent/tasks/servers.ts";
+import { TestNode } from "../../unit/workloads/agent/tasks/node.ts";
+import { FakeServers, NODE, task as swarmTask } from "../../unit/workloads/agent/tasks/servers.ts";
 import {
   dataRow,
   IDLE_SCRIPT,
@@ -18,7 +18,7 @@ import {
   supervisedTask,
   untilContainer,
   untilStatus,
-} from "../../unit/agent/tasks/supervised.ts";
+} from "../../unit/workloads/agent/tasks/supervised.ts";
 import { buildBusyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
 
 const missing = missingForEngine();

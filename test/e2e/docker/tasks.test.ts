@@ -15,8 +15,8 @@ import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
-import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { FakeServers, NODE, task } from "../../unit/agent/tasks/servers.ts";
+import { TestNode } from "../../unit/workloads/agent/tasks/node.ts";
+import { FakeServers, NODE, task } from "../../unit/workloads/agent/tasks/servers.ts";
 import { buildBusyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
 import { Registry } from "./registry.ts";
 

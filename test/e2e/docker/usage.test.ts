@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, it } from "node:test";
-import { fetchEngineStats, toUsageCounters } from "../../../src/agent/usage/engine-stats.ts";
 import { DockerClient, parseDockerHost } from "../../../src/lib/docker-client/index.ts";
 import { realClock } from "../../../src/lib/platform/index.ts";
 import { parseByteSize } from "../../../src/lib/util/byte-size.ts";
 import type { ResourceUsage } from "../../../src/model/index.ts";
+import {
+  fetchEngineStats,
+  toUsageCounters,
+} from "../../../src/workloads/agent/usage/engine-stats.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";

@@ -5,12 +5,12 @@ import { once } from "node:events";
 import { readlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
-import type { ProxyBackend } from "../../../src/agent/network/proxy/balancer.ts";
-import { KernelForwarder } from "../../../src/agent/network/proxy/kernel-forwarder.ts";
-import type { KernelRoute } from "../../../src/agent/network/proxy/kernel-rules.ts";
-import { ForwardingPathSelector } from "../../../src/agent/network/proxy/path-selector.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
+import type { ProxyBackend } from "../../../src/workloads/agent/network/proxy/balancer.ts";
+import { KernelForwarder } from "../../../src/workloads/agent/network/proxy/kernel-forwarder.ts";
+import type { KernelRoute } from "../../../src/workloads/agent/network/proxy/kernel-rules.ts";
+import { ForwardingPathSelector } from "../../../src/workloads/agent/network/proxy/path-selector.ts";
 import { until } from "../../support/until.ts";
 
 /**

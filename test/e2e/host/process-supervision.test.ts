@@ -6,8 +6,8 @@ import type { ContainerSpec, TaskRow } from "../../../src/model/workload/index.t
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, isAlive, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
-import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
+import { TestNode } from "../../unit/workloads/agent/tasks/node.ts";
+import { FakeServers, task } from "../../unit/workloads/agent/tasks/servers.ts";
 
 const SECOND_NS = 1e9;
 const isLinux = process.platform === "linux";

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { TaskRecordStore } from "../../../src/agent/tasks/supervisor/record.ts";
 import type { ContainerSpec } from "../../../src/model/workload/index.ts";
+import { TaskRecordStore } from "../../../src/workloads/agent/tasks/supervisor/record.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { sleep, until } from "../../support/until.ts";
-import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { FakeServers } from "../../unit/agent/tasks/servers.ts";
+import { TestNode } from "../../unit/workloads/agent/tasks/node.ts";
+import { FakeServers } from "../../unit/workloads/agent/tasks/servers.ts";
 import {
   dataRow,
   IDLE_SCRIPT,
@@ -16,7 +16,7 @@ import {
   supervisedTask,
   untilContainer,
   untilStatus,
-} from "../../unit/agent/tasks/supervised.ts";
+} from "../../unit/workloads/agent/tasks/supervised.ts";
 
 /** A node that runs process tasks in a temporary directory. */
 class Fixture implements AsyncDisposable {

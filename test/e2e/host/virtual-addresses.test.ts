@@ -4,10 +4,6 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
-import { OverlayDeviceManager } from "../../../src/agent/network/overlay/devices.ts";
-import type { EngineNetwork } from "../../../src/agent/network/overlay/engine-network.ts";
-import { KernelNetworkClient } from "../../../src/agent/network/overlay/kernel.ts";
-import { IptablesVirtualIpBalancer } from "../../../src/agent/network/overlay/virtual-ips.ts";
 import {
   createRealPlatform,
   JobSupervisor,
@@ -16,6 +12,10 @@ import {
 } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { ServiceRoutingInfo } from "../../../src/model/workload/index.ts";
+import { OverlayDeviceManager } from "../../../src/workloads/agent/network/overlay/devices.ts";
+import type { EngineNetwork } from "../../../src/workloads/agent/network/overlay/engine-network.ts";
+import { KernelNetworkClient } from "../../../src/workloads/agent/network/overlay/kernel.ts";
+import { IptablesVirtualIpBalancer } from "../../../src/workloads/agent/network/overlay/virtual-ips.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";

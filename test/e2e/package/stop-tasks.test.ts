@@ -8,8 +8,8 @@ import { ROOT } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, isAlive, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
-import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
+import { TestNode } from "../../unit/workloads/agent/tasks/node.ts";
+import { FakeServers, task } from "../../unit/workloads/agent/tasks/servers.ts";
 
 describe("the script that stops process tasks at shutdown", () => {
   it("uses each task's own stop signal and grace period", async (t) => {

@@ -2,10 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { it } from "node:test";
-import {
-  findFlagAlternative,
-  UNSUPPORTED_COMMANDS,
-} from "../../../src/cli/docker/compose/unsupported.ts";
+import { findFlagAlternative, UNSUPPORTED_COMMANDS } from "../../../src/cli/docker/unsupported.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findCurrentProgram } from "../../support/programs.ts";
 import { kvorum } from "../../unit/cli/support.ts";

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { Ajv } from "ajv";
 import { parse } from "yaml";
-import { getApiPath, SERVED_RESOURCES } from "../../../src/api/kubernetes/resources.ts";
 import {
   type BuiltInKind,
   getApiVersion,
@@ -18,6 +17,7 @@ import {
   type OpenApiSchema,
   toArrayOrEmpty,
 } from "../../../src/model/kubernetes/schema/index.ts";
+import { getApiPath, SERVED_RESOURCES } from "../../../src/workloads/api/kubernetes/resources.ts";
 import { SUITE_DIRECTORY } from "../../conformance/kubernetes/scenario.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { APPS, CORE, type Reply, TestApi } from "../../support/kubernetes-api.ts";

@@ -8,15 +8,23 @@ import { dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
-import { LOCK_RENEWAL_WAIT_MS, STALE_LOCK_AGE_MS } from "../../../src/agent/backup/limits.ts";
-import { type BackupDescription, BackupRepository } from "../../../src/agent/backup/repository.ts";
-import type { ResticOptions } from "../../../src/agent/backup/restic.ts";
 import { decryptBackup } from "../../../src/cluster/storage/index.ts";
-import { RepositoryScheduler } from "../../../src/daemon/roles/backups/repository.ts";
-import { ABANDONED_LOCK_AGE_MS } from "../../../src/daemon/roles/limits.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
+import {
+  LOCK_RENEWAL_WAIT_MS,
+  STALE_LOCK_AGE_MS,
+} from "../../../src/workloads/agent/backup/limits.ts";
+import {
+  type BackupDescription,
+  BackupRepository,
+} from "../../../src/workloads/agent/backup/repository.ts";
+import type { ResticOptions } from "../../../src/workloads/agent/backup/restic.ts";
+import {
+  ABANDONED_LOCK_AGE_MS,
+  RepositoryScheduler,
+} from "../../../src/workloads/daemon/backup-repository.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory } from "../../support/processes.ts";

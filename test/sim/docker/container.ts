@@ -1,6 +1,6 @@
-import { LABEL_SANDBOX, LABEL_TASK_ID } from "../../../src/agent/tasks/labels.ts";
 import { DockerApiError } from "../../../src/lib/docker-client/index.ts";
 import type { Labels, Mount } from "../../../src/model/workload/index.ts";
+import { LABEL_SANDBOX, LABEL_TASK_ID } from "../../../src/workloads/agent/tasks/labels.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { SimImage } from "./images.ts";

@@ -1,7 +1,10 @@
 // The programs that copy and repair volumes. They speak the real protocols to their agent.
 
-import type { WorkerEvent, WorkerRequest } from "../../../src/agent/transfer/worker-jobs.ts";
 import { encodeDockerFrame } from "../../../src/lib/docker-client/index.ts";
+import type {
+  WorkerEvent,
+  WorkerRequest,
+} from "../../../src/workloads/agent/transfer/worker-jobs.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import { listeningWorkers } from "../world/backups/link.ts";
 import type { SimContainer } from "./container.ts";

@@ -17,13 +17,13 @@ const substitutions: Plugin = {
     onResolve({ filter: /^\.\/net\/tls-context\.ts$/ }, () => ({
       path: join(ROOT, "test/sim/platform/tls.ts"),
     }));
-    onResolve({ filter: /^\.\/orchestrator\.ts$/ }, ({ resolveDir }) =>
+    onResolve({ filter: /\/workloads\/daemon\/orchestrator\.ts$/ }, ({ resolveDir }) =>
       resolveDir.endsWith("lifecycle")
         ? { path: join(ROOT, "test/sim/world/slow-terms.ts") }
         : undefined,
     );
     onResolve({ filter: /^\.\/(restic|link)\.ts$/ }, ({ path, resolveDir }) =>
-      /(agent\/backup|lib\/archive)$/.test(resolveDir)
+      /agent\/(backup|archive)$/.test(resolveDir)
         ? { path: join(ROOT, "test/sim/world/backups", path) }
         : undefined,
     );

@@ -12,13 +12,13 @@ import { type SyncChecks, SyncTracker } from "./syncs/sync-tracker.ts";
 const SOURCES = join(ROOT, "src");
 /** The store's own files, which are checked on simulated disks. Other code gets real files. */
 const STORAGE = /^(cluster\/storage|lib\/platform\/fs)\//;
-const VOLUMES = /^lib\/archive\//;
+const VOLUMES = /^workloads\/agent\/archive\//;
 const BACKUPS = /^daemon\/backup\//;
 /** Calls that look like a sync, but make nothing durable. */
 const LOOKALIKES = [
   // These fetch the unlock key.
-  "this.sync in daemon/lifecycle/autolock.ts",
-  "this.#autolock?.sync in daemon/lifecycle/swarm-node.ts",
+  "this.sync in workloads/daemon/autolock.ts",
+  "this.#autolock?.sync in workloads/daemon/swarm-node.ts",
   // This probes whether standard error is on a failing disk.
   "fsyncSync in lib/platform/system-calls.ts",
 ];

@@ -1,9 +1,9 @@
-import { createDockerOrchestrator as createOriginal } from "../../../src/daemon/lifecycle/orchestrator.ts";
 import type { Clock } from "../../../src/lib/platform/index.ts";
+import { createDockerOrchestrator as createOriginal } from "../../../src/workloads/daemon/orchestrator.ts";
 import type { Feature } from "./interfaces.ts";
 
 /** @public The bundle substitutes this module for the one that it wraps. */
-export * from "../../../src/daemon/lifecycle/orchestrator.ts";
+export * from "../../../src/workloads/daemon/orchestrator.ts";
 
 const MAX_CLEANUP_MS = 3_000;
 const slowClocks = new WeakSet<Clock>();

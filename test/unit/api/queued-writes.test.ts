@@ -6,12 +6,12 @@ import { describe, it, type TestContext } from "node:test";
 import { FLOW_LEVELS, SMALL_REQUEST_BYTES } from "../../../src/lib/platform/flow/levels.ts";
 import { ApiWriteQueue, onClientGone, realClock } from "../../../src/lib/platform/index.ts";
 import { CancelledError } from "../../../src/lib/util/errors.ts";
-import { createOrchestrator } from "../../../src/orchestrator/index.ts";
+import { createOrchestrator } from "../../../src/workloads/orchestrator/index.ts";
 import { CORE, TestApi } from "../../support/kubernetes-api.ts";
 import { until } from "../../support/until.ts";
 import { TestCluster } from "../server/cluster.ts";
+import { Door } from "../workloads/api/docker/support.ts";
 import { start } from "./consul/started.ts";
-import { Door } from "./docker/support.ts";
 
 const SLOTS = FLOW_LEVELS["api-writes"].capacity / 2 / SMALL_REQUEST_BYTES;
 

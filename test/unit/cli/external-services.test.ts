@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Client } from "../../../src/api/client/index.ts";
 import { explainCatalogService } from "../../../src/cli/catalog/explain.ts";
-import { CatalogApi } from "../../../src/daemon/embed/apis/catalog.ts";
+import { CatalogApi } from "../../../src/library/apis/catalog.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
 const CHECK = { CheckID: "service:db", Status: "passing", Definition: { TCP: "host:1" } };

@@ -5,8 +5,12 @@ import {
   type ServiceSpec,
   type UpdateStrategy,
 } from "../../../src/model/workload/index.ts";
-import { app, getSpec, readCompose, readStack } from "../api/compose/support.ts";
-import { buildTemplate, buildWorkload, KubeSwarm } from "../orchestrator/kubernetes/support.ts";
+import { app, getSpec, readCompose, readStack } from "../workloads/api/compose/support.ts";
+import {
+  buildTemplate,
+  buildWorkload,
+  KubeSwarm,
+} from "../workloads/orchestrator/kubernetes/support.ts";
 
 function describeStrategy(strategy: UpdateStrategy): string {
   const { isManual, recreates, order, onFailure } = strategy;

@@ -3,8 +3,6 @@ import { PassThrough } from "node:stream";
 import { describe, it } from "node:test";
 import { setImmediate as nextTick } from "node:timers/promises";
 import { decodeBody } from "../../../src/api/consul/body.ts";
-import { parseJsonBody } from "../../../src/api/docker/body.ts";
-import { parseYamlBody } from "../../../src/api/kubernetes/yaml.ts";
 import { parseHcl } from "../../../src/lib/hcl/index.ts";
 import { readBoundedBody } from "../../../src/lib/platform/index.ts";
 import { MAX_BUFFERED_BODY_BYTES, SMALL_BODY_BYTES } from "../../../src/lib/platform/limits.ts";
@@ -19,6 +17,8 @@ import { MAX_RECORD_VALUES } from "../../../src/server/consul-snapshot/limits.ts
 import { readConsulRecords } from "../../../src/server/consul-snapshot/records.ts";
 import { renderQueryTemplate } from "../../../src/server/endpoints/query-template.ts";
 import { measureSnapshot } from "../../../src/server/state/index.ts";
+import { parseJsonBody } from "../../../src/workloads/api/docker/body.ts";
+import { parseYamlBody } from "../../../src/workloads/api/kubernetes/yaml.ts";
 
 function parseYaml(text: string): unknown {
   return runAllSteps(parseYamlBody(text));

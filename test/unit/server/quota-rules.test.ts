@@ -12,7 +12,7 @@ import {
 import { propose } from "../../../src/server/context.ts";
 import { listQuotaProblems } from "../../../src/server/quota/problems.ts";
 import { measureKvEntry } from "../../../src/server/state/index.ts";
-import { seeded } from "../orchestrator/support/fake-swarm.ts";
+import { seeded } from "../workloads/orchestrator/support/fake-swarm.ts";
 import { Bench, QUOTA_BYTES, RESERVE_BYTES, set } from "./quota-bench.ts";
 import { key } from "./state/harness.ts";
 

@@ -11,8 +11,6 @@ import {
   type ServerStats,
 } from "../../../src/model/index.ts";
 import type { WorkloadChange } from "../../../src/model/workload/index.ts";
-import { Transaction } from "../../../src/orchestrator/control/transaction.ts";
-import { labelClientChange } from "../../../src/orchestrator/kubernetes/write-labels.ts";
 import { writeAcl } from "../../../src/server/endpoints/acl/write.ts";
 import {
   labelElection,
@@ -27,6 +25,8 @@ import {
   type CommandType,
   measureSnapshot,
 } from "../../../src/server/state/index.ts";
+import { Transaction } from "../../../src/workloads/orchestrator/control/transaction.ts";
+import { labelClientChange } from "../../../src/workloads/orchestrator/kubernetes/write-labels.ts";
 import { until } from "../../support/until.ts";
 import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
 import { Bench, MIB, QUOTA_BYTES, RESERVE_BYTES, set } from "./quota-bench.ts";

@@ -3,9 +3,9 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { it, type TestContext } from "node:test";
 import { SAFE_TO_REPEAT } from "../../../src/model/index.ts";
-import { runTransaction } from "../../../src/orchestrator/control/transaction.ts";
 import type { OrchestratorContext } from "../../../src/server/index.ts";
 import { decodeCommand } from "../../../src/server/state/command-codec.ts";
+import { runTransaction } from "../../../src/workloads/orchestrator/control/transaction.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
 
 async function startServer(t: TestContext) {

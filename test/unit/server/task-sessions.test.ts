@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { explainExit } from "../../../src/agent/tasks/errors.ts";
 import { encodeError, explain, quote } from "../../../src/model/index.ts";
 import { TaskSessions } from "../../../src/server/workloads/task-sessions.ts";
-import type { FakeSwarm } from "../orchestrator/support/fake-swarm.ts";
-import { createSwarm, evict } from "../orchestrator/support/workloads.ts";
+import { explainExit } from "../../../src/workloads/agent/tasks/errors.ts";
+import type { FakeSwarm } from "../workloads/orchestrator/support/fake-swarm.ts";
+import { createSwarm, evict } from "../workloads/orchestrator/support/workloads.ts";
 
 async function startHolder(swarm: FakeSwarm) {
   swarm.addService("web");

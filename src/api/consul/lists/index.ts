@@ -1,8 +1,8 @@
+import { WORKLOAD_UI_LISTS } from "../../../workloads/api/routes/lists/index.ts";
 import { listInstanceRows, listNodeRows } from "./catalog.ts";
 import { listKeyRows } from "./keys.ts";
 import type { UiListHandler } from "./row.ts";
 import { listServiceRows } from "./services.ts";
-import { WORKLOAD_UI_LISTS } from "./workload-lists.ts";
 
 export { UiPageBuilder, type UiPageOptions } from "./page.ts";
 

@@ -1,3 +1,4 @@
+import { WORKLOAD_ROUTES } from "../../../workloads/api/routes/index.ts";
 import { openapiRoute } from "../openapi.ts";
 import type { Route } from "../route.ts";
 import { aclRoutes } from "./acl/index.ts";
@@ -23,7 +24,6 @@ import { uiListRoutes } from "./kvorum/lists.ts";
 import { notificationRoutes } from "./kvorum/notifications.ts";
 import { overviewRoutes } from "./kvorum/overview.ts";
 import { probeRoutes } from "./kvorum/probes.ts";
-import { WORKLOAD_ROUTES } from "./kvorum/workload-routes.ts";
 import { meshRoutes } from "./mesh.ts";
 import { operatorRoutes } from "./operator.ts";
 import { operatorStateRoutes } from "./operator-state.ts";

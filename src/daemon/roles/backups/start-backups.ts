@@ -47,7 +47,9 @@ export async function startBackups(
     scope.spawn("backups", (signal) => runBackups(options, signal));
   }
   if (config.backup.repository !== "") {
-    const { openRepository, RepositoryScheduler } = await import("./repository.ts");
+    const { openRepository, RepositoryScheduler } = await import(
+      "../../../workloads/daemon/backup-repository.ts"
+    );
     const scheduler = new RepositoryScheduler({
       ...common,
       saveSnapshot: async () => (await server.saveBackup()).chunks,

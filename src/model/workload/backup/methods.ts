@@ -40,7 +40,7 @@ export interface StoredBackup {
   readonly namespaceUid?: string;
   /** Backups replace only older ones of the same series. */
   readonly series: string;
-  /** Identifies a volume's data across moves and restores. See `lib/archive/data-id.ts`. */
+  /** Identifies a volume's data across moves and restores. See `workloads/agent/archive/data-id.ts`. */
   readonly dataId?: string;
   /** The Unix time in milliseconds at which the job began. Later writes may be missing. */
   readonly capturedAt?: number;

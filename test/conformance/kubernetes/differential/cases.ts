@@ -1,6 +1,6 @@
 // Generates the steps of each case from its name, such as `job-3`: a family and a seed.
 import { getApiVersion } from "../../../../src/model/kubernetes/index.ts";
-import { seeded } from "../../../unit/orchestrator/support/fake-swarm.ts";
+import { seeded } from "../../../unit/workloads/orchestrator/support/fake-swarm.ts";
 import type { ApiRequest } from "./client.ts";
 import {
   buildContainer,

@@ -1,6 +1,6 @@
 import type { MethodName } from "../../../../src/model/index.ts";
 import { CONTROL_METHODS, QUERY_METHODS } from "../../../../src/model/workload/index.ts";
-import { DEFAULT_SWARM_SPEC } from "../../../../src/orchestrator/index.ts";
+import { DEFAULT_SWARM_SPEC } from "../../../../src/workloads/orchestrator/index.ts";
 import { NODE, type SampleTargets } from "./guarded-server.ts";
 
 /** Methods that need no permission or that authenticate the caller themselves. */

@@ -13,8 +13,8 @@ import {
   LAST_ADVERTISE_ADDRESS_FILE,
   type RuntimeConfig,
 } from "../../../../src/daemon/config/index.ts";
-import { MirrorCache } from "../../../../src/daemon/embed/mirror-cache.ts";
 import { saveStateFile } from "../../../../src/daemon/recovery/index.ts";
+import { MirrorCache } from "../../../../src/library/mirror-cache.ts";
 import { createStore } from "../../../unit/daemon/backup/backed-up-store.ts";
 import type { SyncChecks } from "./sync-tracker.ts";
 
@@ -34,7 +34,7 @@ export const CHECKS: SyncChecks = {
     await saveStateFile(platform, join(directory, "built.snap"), built);
     tracker.assertSynced(directory);
   },
-  "daemon/embed/mirror-cache.ts": async (directory, tracker) => {
+  "library/mirror-cache.ts": async (directory, tracker) => {
     const path = join(directory, "copy");
     const cache = new MirrorCache(path, { prefix: "", datacenter: "" });
     cache.saveSoon(() => ({ index: "1", epoch: undefined, entries: [] }));

@@ -11,33 +11,33 @@ import {
   type Tree,
   TreeExtractor,
   TreePacker,
-} from "../../../../src/lib/archive/index.ts";
+} from "../../../../src/workloads/agent/archive/index.ts";
 import type { SyncChecks, SyncTracker } from "./sync-tracker.ts";
 
 /** Exceeds what an extraction may leave unsynced. */
 const LARGE_FILE_BYTES = 33 * 1024 * 1024;
 
 export const CHECKS: SyncChecks = {
-  "lib/archive/tree.ts": checkExtraction,
-  "lib/archive/extract.ts": async (directory, tracker, t) => {
+  "workloads/agent/archive/tree.ts": checkExtraction,
+  "workloads/agent/archive/extract.ts": async (directory, tracker, t) => {
     await checkExtraction(directory, tracker);
     const syncFileSystem = t.mock.fn(async () => {});
     const calls = { ...(await requireCalls()), syncFileSystem };
     await extractFile(createTree(directory, calls), LARGE_FILE_BYTES);
     assert.ok(syncFileSystem.mock.callCount() > 1, "a large copy is synced while it is written");
   },
-  "lib/archive/file-calls.ts": async () => {
+  "workloads/agent/archive/file-calls.ts": async () => {
     // Only the kernel can reject the descriptor.
     await assert.rejects((await requireCalls()).syncFileSystem(2 ** 30), { code: "disk" });
   },
-  "lib/archive/data-id.ts": async (directory, tracker, t) => {
+  "workloads/agent/archive/data-id.ts": async (directory, tracker, t) => {
     const writeXattr = t.mock.fn(() => tracker.recordChange(tree.root));
     const tree: Tree = createTree(directory, { ...(await requireCalls()), writeXattr });
     ensureDataId(tree, "id");
     assert.equal(writeXattr.mock.callCount(), 1);
     tracker.assertSynced(tree.root);
   },
-  "lib/archive/replace.ts": async (directory, tracker, t) => {
+  "workloads/agent/archive/replace.ts": async (directory, tracker, t) => {
     const tree = createTree(directory);
     await extractFile(tree, 1);
     await stageContents(tree, "id", (staged) => extractFile(staged, 2));

@@ -1,8 +1,8 @@
 // Replaces the TLS link between an agent and its volume worker in the bundle.
-import type { LinkEndpoint } from "../../../../src/lib/archive/link.ts";
+import type { LinkEndpoint } from "../../../../src/workloads/agent/archive/link.ts";
 
 /** @public */
-export { acceptLink, LinkPeerError } from "../../../../src/lib/archive/link.ts";
+export { acceptLink, LinkPeerError } from "../../../../src/workloads/agent/archive/link.ts";
 
 interface ListeningWorker {
   readonly records: string[];

@@ -1,8 +1,8 @@
 // Replaces restic in the bundle with a repository in memory, which has no locks and deletes nothing.
-import type { ArchiveProducer } from "../../../../src/agent/backup/restic.ts";
+import type { ArchiveProducer } from "../../../../src/workloads/agent/backup/restic.ts";
 
 /** @public */
-export { ResticError } from "../../../../src/agent/backup/restic.ts";
+export { ResticError } from "../../../../src/workloads/agent/backup/restic.ts";
 
 /** The contents of the repository. Each seed empties it. */
 export const snapshots: { readonly listing: object; readonly chunks: Uint8Array[] }[] = [];

@@ -10,8 +10,11 @@ import {
   TASK_ID_ANNOTATION,
 } from "../../../../src/model/kubernetes/index.ts";
 import type { TaskRow } from "../../../../src/model/workload/index.ts";
-import { isPodFinished, isPodReady } from "../../../../src/orchestrator/kubernetes/pod-status.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import {
+  isPodFinished,
+  isPodReady,
+} from "../../../../src/workloads/orchestrator/kubernetes/pod-status.ts";
 import { defineCases } from "../cases.ts";
 import {
   compare,

@@ -1,6 +1,6 @@
-import { listRows } from "../../../../src/orchestrator/control/index.ts";
-import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import type { StateStore, WorkloadStateView } from "../../../../src/server/state/index.ts";
+import { listRows } from "../../../../src/workloads/orchestrator/control/index.ts";
+import { shouldTaskRun } from "../../../../src/workloads/orchestrator/plan/index.ts";
 import { getEngine } from "../../docker/feature.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import { defineCases } from "../cases.ts";

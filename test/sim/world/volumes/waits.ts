@@ -1,7 +1,7 @@
 import { type Explanation, readError } from "../../../../src/model/index.ts";
 import type { TaskRow } from "../../../../src/model/workload/index.ts";
-import { listRows } from "../../../../src/orchestrator/control/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import { listRows } from "../../../../src/workloads/orchestrator/control/index.ts";
 import { listWrites, type StoreStep } from "../workloads/store-history.ts";
 import type { DataLedger } from "./ledger.ts";
 import { DAEMON_SET, type StatefulWorkload } from "./workloads.ts";

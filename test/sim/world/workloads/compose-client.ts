@@ -1,11 +1,3 @@
-import {
-  type ClusterClient,
-  ComposeError,
-  planComposeDeployment,
-  planComposeDown,
-  translateUploadedProject,
-} from "../../../../src/api/compose/index.ts";
-import { decodeApplyRequest } from "../../../../src/api/consul/routes/kvorum/workload.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { ReadOptions, RpcBackend } from "../../../../src/model/index.ts";
 import {
@@ -15,6 +7,14 @@ import {
   type RunStateChange,
   unwrapControlResult,
 } from "../../../../src/model/workload/index.ts";
+import {
+  type ClusterClient,
+  ComposeError,
+  planComposeDeployment,
+  planComposeDown,
+  translateUploadedProject,
+} from "../../../../src/workloads/api/compose/index.ts";
+import { decodeApplyRequest } from "../../../../src/workloads/api/routes/workload.ts";
 import { buildCallOptions, type Connection } from "./connection.ts";
 
 /** Runs the commands of `kvorum compose`. */

@@ -5,7 +5,7 @@ import {
   type ServiceRow,
   type TaskRow,
 } from "../../../../src/model/workload/index.ts";
-import { isTaskTerminal } from "../../../../src/orchestrator/plan/index.ts";
+import { isTaskTerminal } from "../../../../src/workloads/orchestrator/plan/index.ts";
 import type { SimContainer } from "../../docker/container.ts";
 import { defineCases } from "../cases.ts";
 import type { Cluster } from "./cluster.ts";

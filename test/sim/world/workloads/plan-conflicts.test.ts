@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceSpec, WorkloadChange } from "../../../../src/model/workload/index.ts";
-import { isTaskTerminal } from "../../../../src/orchestrator/plan/index.ts";
-import { FakeSwarm, seeded } from "../../../unit/orchestrator/support/fake-swarm.ts";
+import { isTaskTerminal } from "../../../../src/workloads/orchestrator/plan/index.ts";
+import { FakeSwarm, seeded } from "../../../unit/workloads/orchestrator/support/fake-swarm.ts";
 import {
   budget,
   evict,
@@ -12,7 +12,7 @@ import {
   replicas,
   template,
   updateConfig,
-} from "../../../unit/orchestrator/support/workloads.ts";
+} from "../../../unit/workloads/orchestrator/support/workloads.ts";
 import { PlanRules } from "./plan-rules.ts";
 import { StoreHistory } from "./store-history.ts";
 

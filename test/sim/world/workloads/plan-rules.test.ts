@@ -5,8 +5,8 @@ import type {
   TaskRow,
   WorkloadChange,
 } from "../../../../src/model/workload/index.ts";
-import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
-import { FakeSwarm } from "../../../unit/orchestrator/support/fake-swarm.ts";
+import { omitStoreMetadata } from "../../../../src/workloads/orchestrator/plan/index.ts";
+import { FakeSwarm } from "../../../unit/workloads/orchestrator/support/fake-swarm.ts";
 import {
   budget,
   countReady,
@@ -17,7 +17,7 @@ import {
   replicas,
   SECOND,
   template,
-} from "../../../unit/orchestrator/support/workloads.ts";
+} from "../../../unit/workloads/orchestrator/support/workloads.ts";
 import { PlanRules } from "./plan-rules.ts";
 import { RollbackRule } from "./rollback-rule.ts";
 import { checkPreparedStops, RestartRule } from "./serving-rules.ts";

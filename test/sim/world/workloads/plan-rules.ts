@@ -6,8 +6,11 @@ import {
   type ServiceRow,
   type TaskRow,
 } from "../../../../src/model/workload/index.ts";
-import { isTaskTerminal, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import {
+  isTaskTerminal,
+  shouldTaskRun,
+} from "../../../../src/workloads/orchestrator/plan/index.ts";
 import { defineCases, defineExemption } from "../cases.ts";
 import {
   acceptsTask,

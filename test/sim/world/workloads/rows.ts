@@ -8,8 +8,11 @@ import {
   type TaskRow,
   type TaskSpec,
 } from "../../../../src/model/workload/index.ts";
-import { isTaskTerminal, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import {
+  isTaskTerminal,
+  shouldTaskRun,
+} from "../../../../src/workloads/orchestrator/plan/index.ts";
 import type { Release } from "./workload.ts";
 
 /** Descriptions of what breaks an invariant. Callers read only the first. */

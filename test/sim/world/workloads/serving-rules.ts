@@ -6,13 +6,13 @@ import {
   type ServiceSpec,
   type TaskRow,
 } from "../../../../src/model/workload/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import {
   hasLeftCluster,
   isTaskTerminal,
   shouldTaskRun,
-} from "../../../../src/orchestrator/plan/index.ts";
-import { VersionedRoutingTable } from "../../../../src/orchestrator/routing/routing-table.ts";
-import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+} from "../../../../src/workloads/orchestrator/plan/index.ts";
+import { VersionedRoutingTable } from "../../../../src/workloads/orchestrator/routing/routing-table.ts";
 import { defineCases, defineExemption } from "../cases.ts";
 import {
   acceptsTask,

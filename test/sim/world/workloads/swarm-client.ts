@@ -1,10 +1,10 @@
-import { sendSwarmRequest } from "../../../../src/api/docker/swarm/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type {
   EngineResponse,
   NodeSpec,
   ServiceSpec,
 } from "../../../../src/model/workload/index.ts";
+import { sendSwarmRequest } from "../../../../src/workloads/api/docker/swarm/index.ts";
 import { buildCallOptions, type Connection } from "./connection.ts";
 
 interface Inspected<Spec> {

@@ -14,14 +14,14 @@ import type {
   TaskRow,
   WorkloadExplainResponse,
 } from "../../../../src/model/workload/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import {
   type DetailedSummary,
   summarizeWorkloads,
-} from "../../../../src/orchestrator/overview/summary.ts";
-import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
-import { listApplications } from "../../../../src/orchestrator/queries/applications/summaries.ts";
-import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
-import { finish, listUntranslated } from "../../../unit/orchestrator/support/views.ts";
+} from "../../../../src/workloads/orchestrator/overview/summary.ts";
+import { shouldTaskRun } from "../../../../src/workloads/orchestrator/plan/index.ts";
+import { listApplications } from "../../../../src/workloads/orchestrator/queries/applications/summaries.ts";
+import { finish, listUntranslated } from "../../../unit/workloads/orchestrator/support/views.ts";
 import { defineCases } from "../cases.ts";
 import type { Cluster } from "./cluster.ts";
 import { buildCallOptions, type Connection } from "./connection.ts";

@@ -3,7 +3,6 @@
 import { encodeDatagram } from "../../../../src/cluster/gossip/wire/envelope.ts";
 import { encodeMessage } from "../../../../src/cluster/gossip/wire/memberlist.ts";
 import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
-import { requestJoin } from "../../../../src/daemon/lifecycle/joining/join.ts";
 import {
   type CertificateKeyPair,
   createCsr,
@@ -13,6 +12,7 @@ import { TlsContext } from "../../../../src/lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { generateUuid } from "../../../../src/server/index.ts";
+import { requestJoin } from "../../../../src/workloads/daemon/joining/join.ts";
 import { SimProcess } from "../../engine/process.ts";
 import { NO_METRICS, simLog } from "../../platform/log.ts";
 import type { WorldAgent } from "../interfaces.ts";

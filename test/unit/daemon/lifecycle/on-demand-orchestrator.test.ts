@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { createOnDemandOrchestrator } from "../../../../src/daemon/lifecycle/on-demand-orchestrator.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { OrchestratorService } from "../../../../src/server/index.ts";
-import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
+import { FakeSwarm } from "../../workloads/orchestrator/support/fake-swarm.ts";
 
 /** Starts the leader of an inactive cluster, whose orchestrator responds with its arguments. */
 async function startLeader(isStoreOnly: boolean, term: Scope) {

@@ -9,15 +9,15 @@ import {
   BackupScheduler,
   DestinationGuard,
 } from "../../../../src/daemon/backup/index.ts";
-import {
-  RepositoryScheduler,
-  type RepositorySchedulerOptions,
-} from "../../../../src/daemon/roles/backups/repository.ts";
 import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/membership/rejoin-age.ts";
 import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { StoredBackup } from "../../../../src/model/workload/index.ts";
+import {
+  RepositoryScheduler,
+  type RepositorySchedulerOptions,
+} from "../../../../src/workloads/daemon/backup-repository.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { kvorum } from "../../cli/support.ts";
 

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { describe, it } from "node:test";
-import { issueNodeCertificate } from "../../../../src/daemon/lifecycle/identity.ts";
 import { getCertificateGracePeriodMs } from "../../../../src/daemon/roles/certificates/certificate-expiry.ts";
 import { createCertificateSigner } from "../../../../src/daemon/roles/certificates/certificate-signer.ts";
 import type { AgentIdentity } from "../../../../src/daemon/roles/index.ts";
 import { createCa, createCsr, isRenewalDue } from "../../../../src/lib/pki/index.ts";
 import { TlsContext, type UnixMs } from "../../../../src/lib/platform/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import { issueNodeCertificate } from "../../../../src/workloads/daemon/identity.ts";
 
 const DAY_MS = 86_400_000;
 const LIFETIME_MS = 90 * DAY_MS;

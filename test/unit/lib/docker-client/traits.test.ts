@@ -4,15 +4,15 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, type TestContext } from "node:test";
 import {
-  VolumeWorkerLauncher,
-  type VolumeWorkerOptions,
-} from "../../../../src/agent/transfer/volume-workers.ts";
-import {
   DockerClient,
   parseDockerHost,
   readEngineTraits,
 } from "../../../../src/lib/docker-client/index.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
+import {
+  VolumeWorkerLauncher,
+  type VolumeWorkerOptions,
+} from "../../../../src/workloads/agent/transfer/volume-workers.ts";
 
 /** Connects to an engine that reveals `info` only at its newest API version. */
 async function connect(t: TestContext, info: object, headers = {}): Promise<DockerClient> {

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
 import { type RunningServer, startServerAgent } from "../../../../src/daemon/roles/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { ClusterOverview } from "../../../../src/model/index.ts";
-import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import { createEngineAdapter } from "../../../../src/workloads/api/docker/swarm/index.ts";
+import { createOrchestrator } from "../../../../src/workloads/orchestrator/index.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, READ, WRITE } from "../cluster.ts";
 

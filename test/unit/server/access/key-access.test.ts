@@ -14,22 +14,22 @@ import {
   type TaskRow,
   unwrapControlResult,
 } from "../../../../src/model/workload/index.ts";
-import { findHookRefusal } from "../../../../src/orchestrator/control/backups/hooks.ts";
-import {
-  handleControlRequest,
-  type PrivilegeCheck,
-} from "../../../../src/orchestrator/control/index.ts";
-import {
-  approveKeyAccess,
-  listKeyAccessWarnings,
-} from "../../../../src/orchestrator/kubernetes/registry/key-approval.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import {
   findApprovedKeyAccess,
   findTokenTask,
   issueTaskToken,
 } from "../../../../src/server/workloads/access/task-signatures.ts";
-import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
+import { findHookRefusal } from "../../../../src/workloads/orchestrator/control/backups/hooks.ts";
+import {
+  handleControlRequest,
+  type PrivilegeCheck,
+} from "../../../../src/workloads/orchestrator/control/index.ts";
+import {
+  approveKeyAccess,
+  listKeyAccessWarnings,
+} from "../../../../src/workloads/orchestrator/kubernetes/registry/key-approval.ts";
+import { FakeSwarm } from "../../workloads/orchestrator/support/fake-swarm.ts";
 
 const LABELS = { "kvorum.keys.read": "shop/" };
 const GRANT = { Read: ["shop/"], Write: [] };

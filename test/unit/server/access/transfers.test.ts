@@ -4,7 +4,7 @@ import { createAuthorizer, parseAclRules } from "../../../../src/model/acl/index
 import type { TransferRequest, VolumeRow } from "../../../../src/model/workload/index.ts";
 import type { AuthorizationContext } from "../../../../src/server/access/authorization.ts";
 import { checkTransferStart } from "../../../../src/server/workloads/access/volumes.ts";
-import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
+import { FakeSwarm } from "../../workloads/orchestrator/support/fake-swarm.ts";
 
 const Owner = { FrontEnd: "kubernetes", Kind: "PersistentVolumeClaim", Name: "data" } as const;
 const SPECS: readonly VolumeRow["spec"][] = [

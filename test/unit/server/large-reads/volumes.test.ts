@@ -15,16 +15,16 @@ import {
   type VolumeRow,
   type WorkloadQueryMethod,
 } from "../../../../src/model/workload/index.ts";
-import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
-import { summarizeBackups } from "../../../../src/orchestrator/overview/backups.ts";
-import { ObjectProblems } from "../../../../src/orchestrator/overview/object-problems.ts";
-import { explainPlacement } from "../../../../src/orchestrator/plan/why/explain.ts";
-import { handleQuery } from "../../../../src/orchestrator/queries/handlers.ts";
-import { ServiceTaskCounter } from "../../../../src/orchestrator/queries/task-counts.ts";
-import { listVolumes } from "../../../../src/orchestrator/queries/volumes.ts";
-import { VolumeTransferManager } from "../../../../src/orchestrator/transfers/manager.ts";
+import { createOrchestrator } from "../../../../src/workloads/orchestrator/index.ts";
+import { summarizeBackups } from "../../../../src/workloads/orchestrator/overview/backups.ts";
+import { ObjectProblems } from "../../../../src/workloads/orchestrator/overview/object-problems.ts";
+import { explainPlacement } from "../../../../src/workloads/orchestrator/plan/why/explain.ts";
+import { handleQuery } from "../../../../src/workloads/orchestrator/queries/handlers.ts";
+import { ServiceTaskCounter } from "../../../../src/workloads/orchestrator/queries/task-counts.ts";
+import { listVolumes } from "../../../../src/workloads/orchestrator/queries/volumes.ts";
+import { VolumeTransferManager } from "../../../../src/workloads/orchestrator/transfers/manager.ts";
 import { testOptions } from "../../api/consul/scripted-backend.ts";
-import { VolumeSwarm, volume } from "../../orchestrator/support/volume-swarm.ts";
+import { VolumeSwarm, volume } from "../../workloads/orchestrator/support/volume-swarm.ts";
 import { TestCluster, WRITE } from "../cluster.ts";
 import { VOLUME_METHODS } from "./classes.ts";
 import { RowCounter } from "./large-cluster.ts";

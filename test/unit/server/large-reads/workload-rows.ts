@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { RunningServer } from "../../../../src/daemon/roles/index.ts";
 import { buildResourceId } from "../../../../src/model/index.ts";
-import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
+import { FakeSwarm } from "../../workloads/orchestrator/support/fake-swarm.ts";
 import type { RowCounter } from "./large-cluster.ts";
 
 export const ROWS = 1_500;

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { explainExit, explainSlowStart } from "../../../../src/agent/tasks/errors.ts";
 import { runAllSteps } from "../../../../src/lib/util/steps.ts";
 import {
   type ClusterProblem,
@@ -10,6 +9,7 @@ import {
   toProblemText,
 } from "../../../../src/model/index.ts";
 import { listSightings } from "../../../../src/server/notify/sightings.ts";
+import { explainExit, explainSlowStart } from "../../../../src/workloads/agent/tasks/errors.ts";
 
 const text = "password (a); hunter2";
 const BASE = { Severity: "critical", Service: "app", Node: "n1", Count: 1 } as const;

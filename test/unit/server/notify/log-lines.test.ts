@@ -5,10 +5,10 @@ import { realClock } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { ReportedProblem } from "../../../../src/model/index.ts";
 import { decodeLogRequest } from "../../../../src/model/workload/index.ts";
-import { TaskLogBroker } from "../../../../src/orchestrator/log-broker.ts";
-import { readLogTail } from "../../../../src/orchestrator/overview/log-tail.ts";
 import { addLogLines } from "../../../../src/server/notify/log-lines.ts";
 import { toNotifiedProblem } from "../../../../src/server/notify/sightings.ts";
+import { TaskLogBroker } from "../../../../src/workloads/orchestrator/log-broker.ts";
+import { readLogTail } from "../../../../src/workloads/orchestrator/overview/log-tail.ts";
 
 const CRASH: ReportedProblem = {
   ID: "service/app/failing",

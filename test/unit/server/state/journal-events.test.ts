@@ -5,8 +5,8 @@ import {
   listServiceEvents,
   listTaskEvents,
 } from "../../../../src/server/state/workloads/journal-events.ts";
-import { task } from "../../agent/tasks/servers.ts";
-import { createSwarm, replicas } from "../../orchestrator/support/workloads.ts";
+import { task } from "../../workloads/agent/tasks/servers.ts";
+import { createSwarm, replicas } from "../../workloads/orchestrator/support/workloads.ts";
 
 const BASE = task({});
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type AclChange, MANAGEMENT_POLICY_ID } from "../../../../src/model/index.ts";
 import type { ClusterRow, WorkloadChange } from "../../../../src/model/workload/index.ts";
-import { DEFAULT_SWARM_SPEC } from "../../../../src/orchestrator/control/index.ts";
 import { type Command, encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
+import { DEFAULT_SWARM_SPEC } from "../../../../src/workloads/orchestrator/control/index.ts";
 import { putPolicy, putToken } from "../access/acl-store.ts";
 import { PLACED, pause, task } from "./swarm-fixture.ts";
 

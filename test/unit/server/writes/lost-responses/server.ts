@@ -12,9 +12,9 @@ import {
   type MethodsWith,
   RPC_METHODS,
 } from "../../../../../src/model/index.ts";
-import { createOrchestrator } from "../../../../../src/orchestrator/index.ts";
 import type { OrchestratorContext } from "../../../../../src/server/index.ts";
 import type { CommandType } from "../../../../../src/server/state/index.ts";
+import { createOrchestrator } from "../../../../../src/workloads/orchestrator/index.ts";
 import { until } from "../../../../support/until.ts";
 import { createServerConfig, TestCluster } from "../../cluster.ts";
 

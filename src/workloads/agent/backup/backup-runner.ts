@@ -1,0 +1,198 @@
+import {
+  getNextCronTime,
+  type JobSupervisor,
+  type Logger,
+  type Platform,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
+import { BadRequestError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import type { Scope } from "../../../lib/util/scope.ts";
+import {
+  ExplainedError,
+  encodeError,
+  encodeReason,
+  explain,
+  explainError,
+  quote,
+  type RpcBackend,
+} from "../../../model/index.ts";
+import {
+  type BackupGrant,
+  type BackupJob,
+  type BackupResult,
+  ControlError,
+  generateSwarmId,
+  getNextBackupAttemptTime,
+  getVolumeDisplayName,
+  getVolumeLocalName,
+  hasBackupLabels,
+  isVolumeHeld,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import { JobLease } from "./job-lease.ts";
+import { backUpVolume, cleanUpRestore, type JobContext, restoreVolume } from "./volume-jobs.ts";
+
+/** Interval at which a node compares its volumes' schedules with the clock. */
+const SCHEDULE_CHECK_INTERVAL_MS = 1_000;
+/** Delay before a node retries a job that it could not begin or clean up after. */
+const JOB_RETRY_DELAY_MS = 5_000;
+/** Maximum number of jobs of one kind on a node that wait for their turn. */
+const MAX_QUEUED_JOBS = 1_000;
+
+export interface BackupRunnerOptions extends Omit<JobContext, "queues" | "latestSets"> {
+  readonly jobs: JobSupervisor;
+  readonly nodeId: string;
+  readonly backend: RpcBackend;
+  readonly platform: Pick<Platform, "clock" | "random">;
+  readonly logger: Logger;
+  /** Tells the leader which volumes the engine has. */
+  readonly refreshInventory: () => Promise<void>;
+}
+
+/** Runs the scheduled backups and the requested jobs of this node's volumes. */
+export class VolumeBackupRunner {
+  readonly #scope: Scope;
+  readonly #options: BackupRunnerOptions & JobContext;
+  /** The running jobs by volume ID. */
+  readonly #leases = new Map<string, JobLease>();
+  /** The Unix time before which a row needs no attention. A changed row is a new object. */
+  readonly #idleUntil = new WeakMap<VolumeRow, number>();
+  #rows: readonly VolumeRow[] = [];
+
+  constructor(scope: Scope, options: BackupRunnerOptions) {
+    this.#scope = scope;
+    const queues = {
+      backup: new SerialQueue(MAX_QUEUED_JOBS),
+      restore: new SerialQueue(MAX_QUEUED_JOBS),
+    };
+    this.#options = { ...options, queues, latestSets: new Map() };
+    scope.spawn("backup schedule", async (signal) => {
+      const job = options.jobs.add({ name: "volume backup schedule", signal });
+      while (!signal.aborted) {
+        await job.run(() => this.#check()).catch(crashOnBug);
+        await sleepUnlessAborted(options.platform.clock, SCHEDULE_CHECK_INTERVAL_MS, signal);
+      }
+      for (const lease of this.#leases.values())
+        lease.abort(new ExplainedError("unavailable", explain("agent-stopped")));
+    });
+  }
+
+  /** Takes the volumes of the node's latest assignments. */
+  update(volumes: readonly VolumeRow[]): void {
+    this.#rows = volumes.filter(
+      (row) =>
+        row.binding?.nodeId === this.#options.nodeId &&
+        (row.backup?.job !== undefined || hasBackupLabels(row)),
+    );
+    const { latestSets } = this.#options;
+    const ids = new Set(this.#rows.map(({ id }) => id));
+    for (const id of latestSets.keys()) if (!ids.has(id)) latestSets.delete(id);
+    this.#check();
+  }
+
+  #check(): void {
+    const { platform, nodeId } = this.#options;
+    const now = platform.clock.wall();
+    for (const row of this.#scope.closed ? [] : this.#rows) {
+      const running = this.#leases.get(row.id);
+      if (running !== undefined) {
+        // An import can replace the files between two renewals.
+        if (row.backup?.job?.id === running.jobId && isHeldByOther(row, running.jobId, now))
+          running.abort(new KvorumError("conflict", `the volume is held for ${row.hold?.reason}`));
+        continue;
+      }
+      if (now < (this.#idleUntil.get(row) ?? 0)) continue;
+      // The leader decides whether a job has expired, because the clocks may differ.
+      const job = row.backup?.job?.nodeId === nodeId ? row.backup.job : undefined;
+      const startAt = job === undefined ? getStartTime(row) : now;
+      this.#idleUntil.set(row, startAt > now ? startAt : now + JOB_RETRY_DELAY_MS);
+      if (startAt > now) continue;
+      const jobId = job?.id ?? generateSwarmId(platform.random);
+      const context = { ...this.#options, clock: platform.clock, signal: this.#scope.signal };
+      const lease = new JobLease(context, { nodeId, volumeId: row.id, jobId });
+      this.#leases.set(row.id, lease);
+      this.#scope.spawn("backup job", () => this.#attend(row, job, lease));
+    }
+  }
+
+  async #attend(row: VolumeRow, job: BackupJob | undefined, lease: JobLease): Promise<void> {
+    const { logger, volumes } = this.#options;
+    try {
+      if (job?.hasBegun === true) return await this.#recover(row, job, lease);
+      // After a restore onto new machines, the volume waits for its data.
+      if (job === undefined && (await volumes.getLabels(getVolumeLocalName(row))) === undefined)
+        return;
+      const grant = await lease.begin().catch(async (error: unknown) => {
+        if (job !== undefined && error instanceof ControlError)
+          await lease.finish(encodeError(explainError(error)));
+        throw error;
+      });
+      await this.#run(grant, lease);
+    } catch (error) {
+      crashOnBug(error);
+      const fields = { volume: getVolumeDisplayName(row), error: getErrorMessage(error) };
+      const isRefused = error instanceof ControlError;
+      if (!this.#scope.closed)
+        logger[isRefused ? "debug" : "warn"]("Cannot run a backup job; retrying", fields);
+    } finally {
+      lease.abort(new KvorumError("unavailable", "the job has ended"));
+      this.#leases.delete(row.id);
+    }
+  }
+
+  async #run(grant: BackupGrant, lease: JobLease): Promise<void> {
+    const { logger } = this.#options;
+    const { volume, job } = grant;
+    const { signal } = this.#scope;
+    const fields = { volume: getVolumeDisplayName(volume), kind: job.kind };
+    this.#scope.spawn("backup lease", () => lease.keepAlive());
+    const perform = job.kind === "backup" ? backUpVolume : restoreVolume;
+    let result: BackupResult;
+    try {
+      result = await perform(this.#options, grant, lease);
+      logger.info("Finished a backup job", { ...fields, backup: result.backupId ?? "" });
+      for (const warning of result.warnings ?? [])
+        logger.warn("A backup job finished with a warning", { ...fields, warning });
+    } catch (cause) {
+      crashOnBug(cause);
+      const reason = explainError(lease.signal.aborted ? lease.signal.reason : cause);
+      const error = reason.Text;
+      logger.error("Backup job failed", { ...fields, error });
+      // If this fails too, the volume stays held, and `#recover` tries again.
+      if (job.kind === "restore" && lease.hasStoppedTasks)
+        await cleanUpRestore(this.#options, volume, job.id, signal);
+      result = { error, errorCode: encodeReason(reason), mayHaveCommitted: lease.hasBegunCommit };
+    }
+    if (job.kind === "restore") await this.#options.refreshInventory().catch(crashOnBug);
+    await lease.finish(result);
+  }
+
+  /** Ends a job that an earlier run of the agent began, or that a restored snapshot shows. */
+  async #recover(row: VolumeRow, job: BackupJob, lease: JobLease): Promise<void> {
+    const mayHaveCommitted = job.kind === "restore" && row.hold?.id === job.id;
+    if (mayHaveCommitted) {
+      // The assignments may be older than the end of the job.
+      await lease.renew();
+      await cleanUpRestore(this.#options, row, job.id, lease.signal);
+      await this.#options.refreshInventory().catch(crashOnBug);
+    }
+    const reason = quote(`the ${job.kind} was interrupted`);
+    await lease.finish({ ...encodeError(reason), mayHaveCommitted });
+  }
+}
+
+/** Returns the Unix time of a volume's next scheduled backup. The overview shows invalid labels. */
+function getStartTime(row: VolumeRow): number {
+  try {
+    return getNextBackupAttemptTime(row, getNextCronTime);
+  } catch (error) {
+    if (error instanceof BadRequestError) return Number.POSITIVE_INFINITY;
+    throw error;
+  }
+}
+
+function isHeldByOther(row: VolumeRow, jobId: string, now: number): boolean {
+  return isVolumeHeld(row, now) && row.hold?.id !== jobId;
+}

@@ -1,0 +1,82 @@
+import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import type { RpcBackend } from "../../../model/index.ts";
+import { unwrapControlResult, type VolumeRow } from "../../../model/workload/index.ts";
+import { RECOVERY_POLL_INTERVAL_MS } from "./limits.ts";
+
+const options = { datacenter: "", token: "" } as const;
+
+export interface RecoveryGateOptions {
+  readonly nodeId: string;
+  readonly backend: RpcBackend;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Lists the node's volumes that have a recovery, according to its latest assignments. */
+  readonly listRecovering: () => readonly VolumeRow[];
+}
+
+/** A container that is about to start. */
+export interface GatedContainer {
+  readonly taskId: string;
+  /** Its name in a task that has several. */
+  readonly container: string | undefined;
+  /** Runs a hook in a copy of the container, and returns why it failed, if it did. */
+  readonly runHook: (volumeId: string, hook: string) => Promise<string | undefined>;
+}
+
+/** Keeps containers from starting on restored files until those are usable, and runs the hooks. */
+export class RecoveryGate {
+  readonly #options: RecoveryGateOptions;
+  /** The volumes for which a container is asking the leader, or running the hook. */
+  readonly #busy = new Set<string>();
+  /** The results of hooks that the leader has not acknowledged, by volume ID. */
+  readonly #results = new Map<string, { id: string; failure: string | undefined }>();
+
+  constructor(options: RecoveryGateOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves once the container may start. Rejects only if `signal` aborts. */
+  async admit(target: GatedContainer, signal: AbortSignal): Promise<void> {
+    const { clock, listRecovering } = this.#options;
+    const unrelated = new Set<string>();
+    const listPending = (): readonly VolumeRow[] =>
+      listRecovering().filter(({ id }) => !unrelated.has(id));
+    while (listPending().length > 0) {
+      for (const { id } of listPending()) if (await this.#advance(id, target)) unrelated.add(id);
+      if (listPending().length > 0)
+        await sleepUnlessAborted(clock, RECOVERY_POLL_INTERVAL_MS, signal);
+      signal.throwIfAborted();
+    }
+  }
+
+  /** Takes the next step for a volume. Returns true if the volume does not concern the container. */
+  async #advance(volumeId: string, target: GatedContainer): Promise<boolean> {
+    const { nodeId, backend, logger } = this.#options;
+    const { taskId, container } = target;
+    const request = { nodeId, volumeId, options };
+    const canRunHook = !this.#busy.has(volumeId);
+    this.#busy.add(volumeId);
+    try {
+      const result = this.#results.get(volumeId);
+      if (canRunHook && result !== undefined) {
+        unwrapControlResult(await backend.call("Backup.FinishRecovery", { ...request, ...result }));
+        this.#results.delete(volumeId);
+      }
+      const step = unwrapControlResult(
+        await backend.call("Backup.BeginRecovery", { ...request, taskId, container, canRunHook }),
+      );
+      if (step.kind !== "hook") return step.kind === "start";
+      const failure = await target.runHook(volumeId, step.hook);
+      this.#results.set(volumeId, { id: step.id, failure });
+    } catch (error) {
+      crashOnBug(error);
+      const fields = { volume: volumeId, error: getErrorMessage(error) };
+      logger.warn("Cannot finish the restore of a volume; retrying", fields);
+    } finally {
+      if (canRunHook) this.#busy.delete(volumeId);
+    }
+    return false;
+  }
+}

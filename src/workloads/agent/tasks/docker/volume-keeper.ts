@@ -1,0 +1,257 @@
+import { type DockerClient, requireExistingVolume } from "../../../../lib/docker-client/index.ts";
+import type { Clock, Job, Logger, RandomSource } from "../../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../../lib/util/assert.ts";
+import { coalesceConcurrentCalls } from "../../../../lib/util/async/coalesce-runs.ts";
+import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { asJsonObjects, type JsonObject } from "../../../../lib/util/json.ts";
+import type { Scope } from "../../../../lib/util/scope.ts";
+import {
+  generateSwarmId,
+  getVolumeLocalName,
+  isEngineManagedVolume,
+  type VolumeRow,
+} from "../../../../model/workload/index.ts";
+import { isTransient } from "../errors.ts";
+import { LABEL_NODE_ID, LABEL_TASK_ID, LABEL_VOLUME_KEEPER } from "../labels.ts";
+import {
+  VOLUME_KEEPER_DELAY_MS,
+  VOLUME_KEEPER_RELEASE_MS,
+  VOLUME_KEEPER_RETRY_MS,
+} from "../limits.ts";
+import { getObjectField } from "./container-state.ts";
+import { createContainer, removeContainer } from "./operations.ts";
+import { buildBaseSandboxConfig, ensureSandboxImage, removeSandboxImage } from "./sandboxes.ts";
+import { listContainerMounts } from "./volume-users.ts";
+
+interface VolumeKeeperOptions {
+  /** If false, the keeper only removes the container of an earlier run. */
+  readonly isEnabled: boolean;
+  readonly engine: DockerClient;
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly job: Job;
+  readonly random: RandomSource;
+  readonly logger: Logger;
+}
+
+/**
+ * Protects the volumes of stopped workloads from `docker volume prune` by mounting them in one
+ * container. That container must run, because `docker system prune` removes stopped ones first.
+ */
+export class VolumeKeeper {
+  readonly #options: VolumeKeeperOptions;
+  readonly #signal: AbortSignal;
+  /** The sorted names of the volumes to protect, or `undefined` before the first assignments. */
+  #needed: readonly string[] | undefined;
+  /** The volumes that the agent is removing, with one entry for each removal. */
+  readonly #released: string[] = [];
+  #mayHaveContainer = true;
+  #hasUsedImage = false;
+  #hasLeft = false;
+  /** Reconciles after any run in progress. A failure is logged and retried. */
+  readonly #sync = coalesceConcurrentCalls(() =>
+    this.#options.job
+      .run(() => this.#reconcile())
+      .catch((error: unknown) => this.#handleFailure(error)),
+  );
+  #timer: Disposable | undefined;
+  /** The protected volumes that are in use again, and since when. */
+  #usedSince = new Map<string, number>();
+  #releaseTimer: Disposable | undefined;
+
+  constructor(scope: Scope, options: VolumeKeeperOptions) {
+    this.#options = options;
+    this.#signal = scope.signal;
+    scope.defer(() => this.#timer?.[Symbol.dispose]());
+    scope.defer(() => this.#releaseTimer?.[Symbol.dispose]());
+  }
+
+  /** Records the node's volumes. Those that are no longer needed are released at once. */
+  follow(volumes: readonly VolumeRow[]): void {
+    const previous = this.#needed;
+    const { nodeId, isEnabled } = this.#options;
+    const needed = isEnabled ? volumes.filter((row) => isNeededOnNode(row, nodeId)) : [];
+    const names = new Set(needed.map(getVolumeLocalName));
+    this.#needed = [...names].sort();
+    if (previous?.some((name) => !names.has(name))) void this.#sync();
+    else if (names.size !== previous?.length) this.scheduleSync();
+  }
+
+  /** Schedules a comparison with the engine, unless one is already scheduled. */
+  scheduleSync(delayMs = VOLUME_KEEPER_DELAY_MS): void {
+    if (this.#signal.aborted) return;
+    this.#timer ??= this.#options.clock.after(delayMs, () => {
+      this.#timer = undefined;
+      void this.#sync();
+    });
+  }
+
+  /** Leaves a volume unprotected while `remove` runs. */
+  async whileReleased(name: string, remove: () => Promise<unknown>): Promise<void> {
+    this.#released.push(name);
+    try {
+      await this.#sync();
+      await remove();
+    } finally {
+      this.#released.splice(this.#released.indexOf(name), 1);
+      this.scheduleSync();
+    }
+  }
+
+  /** Releases all volumes for good, because the node leaves its cluster. */
+  async releaseAll(): Promise<void> {
+    this.#hasLeft = true;
+    await this.#sync();
+    if (this.#hasUsedImage) await removeSandboxImage(this.#options.engine).catch(crashOnBug);
+  }
+
+  #handleFailure(error: unknown): void {
+    crashOnBug(error);
+    // A node without volumes may have no engine. Its next event causes another attempt.
+    if (this.#signal.aborted || !this.#needed?.length) {
+      this.#options.job.recordSuccess();
+      return;
+    }
+    const level = isTransient(error) ? "debug" : "warn";
+    this.#options.logger[level]("Cannot protect idle volumes from docker volume prune; retrying", {
+      error,
+    });
+    // The failed container's own events must not cause a tight loop.
+    this.#timer?.[Symbol.dispose]();
+    this.#timer = undefined;
+    this.scheduleSync(isTransient(error) ? VOLUME_KEEPER_DELAY_MS : VOLUME_KEEPER_RETRY_MS);
+  }
+
+  async #reconcile(): Promise<void> {
+    const names = this.#hasLeft ? [] : this.#needed;
+    if (names === undefined || this.#signal.aborted) return;
+    const needed = new Set(names);
+    for (const name of this.#released) needed.delete(name);
+    if (needed.size === 0 && !this.#mayHaveContainer) return;
+    const containers = await this.#listContainers();
+    const keepers = containers.filter(isVolumeKeeper);
+    const inUse = this.#omitRecentlyIdle(listVolumesInUse(containers), keepers);
+    const idle = await this.#filterExisting([...needed].filter((name) => !inUse.has(name)));
+    const current = keepers.find((one) => isRunning(one) && deepEqual(listVolumeNames(one), idle));
+    this.#mayHaveContainer = keepers.length + idle.length > 0;
+    try {
+      if (current === undefined && idle.length > 0) await this.#start(idle);
+    } catch (error) {
+      // On a full disk no container starts, and removing a volume must still be possible.
+      const blocksRemoval = (one: JsonObject): boolean =>
+        listVolumeNames(one).some((name) => !needed.has(name));
+      await this.#remove(keepers.filter((one) => !isRunning(one) || blocksRemoval(one)));
+      throw error;
+    }
+    await this.#remove(keepers.filter((one) => one !== current));
+  }
+
+  /** Omits the protected volumes whose tasks may yet crash, and schedules their release. */
+  #omitRecentlyIdle(
+    inUse: ReadonlySet<string>,
+    keepers: readonly JsonObject[],
+  ): ReadonlySet<string> {
+    const { clock } = this.#options;
+    const now = clock.now();
+    const recent = keepers
+      .flatMap(listVolumeNames)
+      .map((name) => [name, this.#usedSince.get(name) ?? now] as const)
+      .filter(([name, since]) => inUse.has(name) && now - since < VOLUME_KEEPER_RELEASE_MS);
+    this.#usedSince = new Map(recent);
+    this.#releaseTimer?.[Symbol.dispose]();
+    if (recent.length > 0 && !this.#signal.aborted)
+      this.#releaseTimer = clock.after(VOLUME_KEEPER_RELEASE_MS, () => this.scheduleSync());
+    return new Set([...inUse].filter((name) => !this.#usedSince.has(name)));
+  }
+
+  async #listContainers(): Promise<readonly JsonObject[]> {
+    const { engine, nodeId } = this.#options;
+    const filters = encodeURIComponent(JSON.stringify({ label: [`${LABEL_NODE_ID}=${nodeId}`] }));
+    const path = `/containers/json?all=1&filters=${filters}`;
+    return await engine.list(path, { signal: this.#signal });
+  }
+
+  async #filterExisting(names: readonly string[]): Promise<readonly string[]> {
+    if (names.length === 0) return names;
+    const call = { method: "GET", path: "/volumes", signal: this.#signal };
+    const volumes = (await this.#options.engine.object(call))["Volumes"];
+    const listed = asJsonObjects(volumes);
+    // An external volume may refer to a device or a server, although its row does not say so.
+    const local = listed.filter(
+      (one) => one["Driver"] === "local" && !("device" in getObjectField(one, "Options")),
+    );
+    const existing = new Set(local.map(({ Name }) => Name));
+    return names.filter((name) => existing.has(name));
+  }
+
+  async #start(names: readonly string[]): Promise<void> {
+    const { engine, nodeId, random } = this.#options;
+    await ensureSandboxImage(engine);
+    this.#hasUsedImage = true;
+    const name = `kvorum-volume-keeper-${generateSwarmId(random)}`;
+    const body = buildKeeperConfig(nodeId, names);
+    await createContainer(engine, { name, body, endpoints: [], signal: this.#signal });
+    await engine.request({ method: "POST", path: `/containers/${name}/start` });
+  }
+
+  async #remove(keepers: readonly JsonObject[]): Promise<void> {
+    for (const { Id } of keepers)
+      await removeContainer(this.#options.engine, String(Id), { keepsVolumes: true });
+  }
+}
+
+export function isVolumeKeeper(container: JsonObject): boolean {
+  const labels = getObjectField(container, "Labels");
+  // A task's author can choose any other label.
+  return LABEL_VOLUME_KEEPER in labels && !(LABEL_TASK_ID in labels);
+}
+
+function isNeededOnNode(row: VolumeRow, nodeId: string): boolean {
+  const isReleased =
+    row.removing === true || row.data === "removable" || row.previousClaim !== undefined;
+  return row.binding?.nodeId === nodeId && !isReleased && isEngineManagedVolume(row);
+}
+
+/** Returns the volumes of running tasks, and of tasks that are about to be their first users. */
+function listVolumesInUse(containers: readonly JsonObject[]): ReadonlySet<string> {
+  const isNew = (one: JsonObject): boolean => one["State"] === "created" && !isVolumeKeeper(one);
+  const usedBefore = new Set(containers.filter((one) => !isNew(one)).flatMap(listVolumeNames));
+  const starting = containers.filter(isNew).flatMap(listVolumeNames);
+  const running = containers.filter((one) => isRunning(one) && !isVolumeKeeper(one));
+  return new Set([
+    ...running.flatMap(listVolumeNames),
+    ...starting.filter((name) => !usedBefore.has(name)),
+  ]);
+}
+
+function isRunning({ State }: JsonObject): boolean {
+  return State === "running" || State === "paused";
+}
+
+function listVolumeNames(container: JsonObject): readonly string[] {
+  return listContainerMounts(container)
+    .flatMap(({ Name }) => (typeof Name === "string" ? [Name] : []))
+    .sort();
+}
+
+function buildKeeperConfig(nodeId: string, names: readonly string[]): JsonObject {
+  const base = buildBaseSandboxConfig(nodeId);
+  return {
+    ...base,
+    Labels: { [LABEL_NODE_ID]: nodeId, [LABEL_VOLUME_KEEPER]: "" },
+    HostConfig: {
+      ...getObjectField(base, "HostConfig"),
+      NetworkMode: "none",
+      AutoRemove: true,
+      Mounts: names.map((Source, index) =>
+        requireExistingVolume({
+          Type: "volume",
+          Source,
+          Target: `/volumes/${index}`,
+          ReadOnly: true,
+          VolumeOptions: { NoCopy: true },
+        }),
+      ),
+    },
+  };
+}

@@ -1,0 +1,42 @@
+import { TASK_STATES, type TaskState } from "../../../model/workload/index.ts";
+
+/** A task's next action: a plain state transition, a driver operation, or waiting for a change. */
+export type TaskStep =
+  | { readonly kind: "move"; readonly to: TaskState; readonly message: string }
+  | { readonly kind: "work"; readonly work: DriverStep }
+  | { readonly kind: "rest" };
+export type DriverStep = "prepare" | "start" | "await-end" | "stop";
+
+const ORDER = new Map(TASK_STATES.map((state, at) => [state, at]));
+
+/** Returns whether `state` comes after `other` in the task lifecycle. */
+export function isLaterTaskState(state: TaskState, other: TaskState): boolean {
+  return (ORDER.get(state) ?? 0) > (ORDER.get(other) ?? 0);
+}
+
+/** Returns whether the desired state requires the task to be stopped. */
+export function isShutdownDesired(desired: TaskState): boolean {
+  return isLaterTaskState(desired, "complete");
+}
+
+/** Returns whether a state is terminal. */
+export function isTerminalTaskState(state: TaskState): boolean {
+  return isLaterTaskState(state, "running");
+}
+
+/**
+ * Returns a task's next step. As in Swarm, the observed state only advances, up to the desired
+ * state.
+ */
+export function getNextTaskStep(state: TaskState, desired: TaskState): TaskStep {
+  if (isTerminalTaskState(state)) return { kind: "rest" };
+  if (isShutdownDesired(desired)) return { kind: "work", work: "stop" };
+  // Finish a step that is in progress, even if it leads past the desired state.
+  if (state === "preparing") return { kind: "work", work: "prepare" };
+  if (state === "starting") return { kind: "work", work: "start" };
+  if (state === "running") return { kind: "work", work: "await-end" };
+  if (!isLaterTaskState(desired, state)) return { kind: "rest" };
+  if (state === "accepted") return { kind: "move", to: "preparing", message: "preparing" };
+  if (state === "ready") return { kind: "move", to: "starting", message: "starting" };
+  return { kind: "move", to: "accepted", message: "accepted" };
+}

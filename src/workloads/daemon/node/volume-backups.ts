@@ -1,0 +1,53 @@
+// Connects volume backups to the task runner. Loaded only if `backup.repository` is set.
+
+import type { RunningClient, RunningServer } from "../../../daemon/roles/index.ts";
+import type { Logger, Platform } from "../../../lib/platform/index.ts";
+import type { Scope } from "../../../lib/util/scope.ts";
+import { HOOK_TIMEOUT_MS, openRepository, VolumeBackupRunner } from "../../agent/backup/index.ts";
+import { ContainerCommandRunner, type TaskRunner } from "../../agent/tasks/index.ts";
+import type { VolumeWorkerLauncher } from "../../agent/transfer/index.ts";
+
+export interface VolumeBackupOptions {
+  readonly agent: RunningServer | RunningClient;
+  readonly nodeId: string;
+  readonly platform: Pick<Platform, "clock" | "jobs" | "files" | "random">;
+  readonly logger: Logger;
+  readonly runner: Pick<
+    TaskRunner,
+    "findContainer" | "findMissingData" | "prefetch" | "engine" | "refreshInventory"
+  >;
+  readonly volumes: VolumeWorkerLauncher;
+}
+
+/** Returns `undefined` on a node without an engine. */
+export function startVolumeBackups(
+  scope: Scope,
+  { agent, nodeId, platform, logger, runner, volumes }: VolumeBackupOptions,
+): VolumeBackupRunner | undefined {
+  const { engine } = runner;
+  if (engine === undefined) return undefined;
+  const { config } = agent;
+  const commands = new ContainerCommandRunner(engine, { includesExitCode: true });
+  return new VolumeBackupRunner(scope, {
+    jobs: platform.jobs,
+    nodeId,
+    nodeName: agent.name,
+    backend: agent.ownBackend,
+    platform,
+    logger: logger.named("backup"),
+    retain: config.backup.retain,
+    repository: openRepository(config, platform),
+    volumes,
+    refreshInventory: () => runner.refreshInventory(),
+    findMissingData: runner.findMissingData,
+    prefetch: (arriving, signal) => runner.prefetch(arriving, signal),
+    async runHook({ taskId, container }, command, signal) {
+      const { dockerName } = runner.findContainer(taskId, container);
+      if (dockerName === undefined) return "a process task cannot run a hook";
+      return commands.run(dockerName, ["sh", "-c", command], {
+        timeoutMs: HOOK_TIMEOUT_MS,
+        signal,
+      });
+    },
+  });
+}

@@ -1,0 +1,227 @@
+// The node's jobs with the real leader and planner, a repository in memory and simulated disks.
+
+import assert from "node:assert/strict";
+import { buffer } from "node:stream/consumers";
+import { KvorumError } from "../../../../../src/lib/util/errors.ts";
+import { Scope } from "../../../../../src/lib/util/scope.ts";
+import { explain, type RpcBackend } from "../../../../../src/model/index.ts";
+import type {
+  ControlMethod,
+  Labels,
+  Mount,
+  StoredBackup,
+  VolumeRow,
+} from "../../../../../src/model/workload/index.ts";
+import { VolumeBackupRunner } from "../../../../../src/workloads/agent/backup/index.ts";
+import type { JobContext } from "../../../../../src/workloads/agent/backup/volume-jobs.ts";
+import { TaskError } from "../../../../../src/workloads/agent/tasks/errors.ts";
+import { listRows } from "../../../../../src/workloads/orchestrator/control/index.ts";
+import { summarizeBackups } from "../../../../../src/workloads/orchestrator/overview/backups.ts";
+import { omitStoreMetadata } from "../../../../../src/workloads/orchestrator/plan/index.ts";
+import { VolumeSwarm, volume } from "../../orchestrator/support/volume-swarm.ts";
+
+/** The service `db` with the volume `data`, and the backup runner of that volume's node. */
+export class Fixture implements AsyncDisposable {
+  readonly swarm: VolumeSwarm;
+  readonly backups: (StoredBackup & { readonly data: string })[] = [];
+  /** The hosts that ran `db` during each read of the volume. */
+  readonly reads: string[] = [];
+  /** Called in the middle of each transfer, to delay it or make it fail. */
+  onTransfer = (_signal: AbortSignal): Promise<void> => Promise.resolve();
+  /** Called before a job stops any task, to delay it. */
+  onList = (): Promise<void> => Promise.resolve();
+  /** Called after a restore has replaced the files. */
+  onCommit = (_signal: AbortSignal): Promise<void> => Promise.resolve();
+  onPrefetch = async (): Promise<void> => undefined;
+  totalBytes = 2 ** 20;
+  spareBytes = 2 ** 30;
+  hookFailure: string | undefined;
+  /** The data ID that the worker finds. */
+  dataId: string | undefined;
+  /** The result of comparing the volume with its record. */
+  missingData: TaskError | undefined;
+  /** A mount point at which nothing is mounted. */
+  unmounted = "";
+  onHook = (): void => undefined;
+  isLocked = false;
+  isConsistent = true;
+  hasUnreadableBackup = false;
+  #agent = new Scope();
+  #runner: VolumeBackupRunner | undefined;
+  #engineLabels: Labels = {};
+
+  constructor(swarm: VolumeSwarm) {
+    this.swarm = swarm;
+  }
+
+  static async create(labels: Labels, mounts: readonly Mount[] = []): Promise<Fixture> {
+    const fixture = new Fixture(await VolumeSwarm.create());
+    const { swarm } = fixture;
+    const data = { ...volume("data"), VolumeOptions: { Labels: labels } };
+    await swarm.deploy("db", { mounts: [data, ...mounts] });
+    await swarm.run(500);
+    // The first call loads the leader's code, which takes real time while virtual time runs on.
+    await swarm.control("Backup.Finish", { nodeId: "", volumeId: "", jobId: "", result: {} });
+    await fixture.startAgent();
+    return fixture;
+  }
+
+  get row(): VolumeRow {
+    return listRows(this.swarm.view.volumes)[0] ?? assert.fail("no volume");
+  }
+
+  get host(): string {
+    return this.row.binding?.hostname ?? "";
+  }
+
+  /** Starts an agent. To the cluster, the previous one has crashed. */
+  async startAgent(): Promise<void> {
+    const { swarm } = this;
+    await this.#agent[Symbol.asyncDispose]();
+    const scope = new Scope((_name, error) => assert.ifError(error));
+    this.#agent = scope;
+    const nodeId = swarm.findNodeId(this.host) ?? "";
+    const node = omitStoreMetadata(swarm.view.nodes.get(nodeId) ?? assert.fail());
+    const description = { ...(node.description ?? assert.fail()), HasBackupRepository: true };
+    swarm.write([{ table: "nodes", seen: undefined, put: { ...node, description } }]);
+    const call = async (method: ControlMethod, request: object): Promise<object> => {
+      if (scope.closed) throw new KvorumError("unavailable", "crashed");
+      return { value: await swarm.control(method, request) };
+    };
+    this.#runner = new VolumeBackupRunner(scope, {
+      jobs: swarm.context.platform.jobs,
+      ...{ nodeId, nodeName: this.host, retain: 3, logger: swarm.context.logger },
+      platform: swarm.context.platform,
+      backend: { call } as unknown as RpcBackend,
+      repository: this.#createRepository(),
+      volumes: this.#createVolumes(scope),
+      refreshInventory: async () => undefined,
+      findMissingData: async (_volume, _signal, points = []) =>
+        points.includes(this.unmounted) ? new TaskError(UNMOUNTED) : this.missingData,
+      prefetch: () => this.onPrefetch(),
+      runHook: async () => {
+        this.onHook();
+        return this.hookFailure;
+      },
+    });
+  }
+
+  stopAgent(): Promise<void> {
+    return this.#agent[Symbol.asyncDispose]();
+  }
+
+  run(ms: number): Promise<void> {
+    return this.swarm.run(ms, () => this.#runner?.update(listRows(this.swarm.view.volumes)));
+  }
+
+  /** Jumps ahead in time, and lets the cluster react. */
+  skip(ms: number): Promise<void> {
+    this.swarm.clock.advanceTo(this.swarm.clock.now() + ms);
+    return this.run(1_500);
+  }
+
+  /** Requests a job, and returns its error. */
+  async request(kind: "backup" | "restore", more: object = {}): Promise<string | undefined> {
+    await this.swarm.control("Backup.Request", { volumeId: this.row.id, kind, ...more });
+    await this.run(1_000);
+    return this.row.backup?.outcome?.error;
+  }
+
+  /** Restores a snapshot after the volume's machine has been replaced by an empty one. */
+  async replaceMachine(snapshot = this.swarm.save()): Promise<void> {
+    const { swarm, host } = this;
+    await this.stopAgent();
+    swarm.disk(host).clear();
+    swarm.counts.clear();
+    swarm.join(host);
+    swarm.restore(snapshot);
+    await swarm.run(500);
+    await this.startAgent();
+  }
+
+  get problems(): string {
+    const steps = summarizeBackups(this.swarm.view, this.swarm.clock.wall());
+    let step = steps.next();
+    while (step.done !== true) step = steps.next();
+    return step.value.problems.map(({ Message }) => Message).join();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stopAgent();
+    await this.swarm[Symbol.asyncDispose]();
+  }
+
+  #createRepository(): JobContext["repository"] {
+    const { backups, swarm } = this;
+    return {
+      isDirectory: false,
+      list: async (signal, { onLocked, onIncomplete } = {}) => {
+        if (this.isLocked && onLocked) await onLocked("PID 1 on lost").then(() => hang(signal));
+        await this.onList();
+        if (this.hasUnreadableBackup) onIncomplete?.("unreadable");
+        return backups;
+      },
+      async save(description, produce) {
+        let data = "";
+        await produce(async (archive) => {
+          data = String(await buffer(archive));
+        });
+        const id = `000${backups.length}`;
+        backups.push({ ...description, id, time: swarm.clock.wall(), data });
+        return id;
+      },
+      read: ({ id }) => toStream(backups[Number(id)]?.data ?? ""),
+    };
+  }
+
+  #createVolumes(agent: Scope): JobContext["volumes"] {
+    const disk = this.swarm.disk(this.host);
+    let staged = "[]";
+    return {
+      prepare: async () => ({ Image: "", Cmd: [], Env: [] }),
+      getLabels: async (name) => (disk.has(name) ? this.#engineLabels : undefined),
+      create: async (name, labels) => {
+        this.#engineLabels = labels;
+        disk.set(name, { labels: {}, markers: new Map() });
+      },
+      remove: async (name) => void disk.delete(name),
+      findRunningUser: async () => undefined,
+      removeWorkers: async () => undefined,
+      readArchive: async (name, consume, signal) => {
+        this.reads.push(this.swarm.hosts("db"));
+        await consume(toStream(JSON.stringify([...(disk.get(name)?.markers ?? [])])));
+        await this.onTransfer(signal);
+        return { warnings: [], isConsistent: this.isConsistent };
+      },
+      stageArchive: async (_name, archive, { signal }) => {
+        await this.onTransfer(signal);
+        staged = String(await buffer(archive));
+        return { warnings: [], isConsistent: this.isConsistent };
+      },
+      run: async (name, job, signal, onProgress) => {
+        const { kind } = job;
+        if (agent.closed) throw new KvorumError("unavailable", "crashed");
+        if (kind === "identify") {
+          this.dataId ??= job.newId;
+          onProgress?.({ dataId: this.dataId, totalBytes: this.totalBytes });
+        }
+        if (kind === "measure") onProgress?.({ spareBytes: this.spareBytes });
+        if (kind === "commit") disk.set(name, { labels: {}, markers: new Map(JSON.parse(staged)) });
+        if (kind === "commit") await this.onCommit(signal);
+        onProgress?.({ isEmpty: disk.get(name)?.markers.size === 0 });
+        return [];
+      },
+    };
+  }
+}
+
+async function* toStream(text: string): AsyncGenerator<Uint8Array> {
+  yield Buffer.from(text);
+}
+
+const UNMOUNTED = explain("mount-missing", { text: "/srv", node: "h1", label: "the label" });
+
+export const fail = (): Promise<void> =>
+  Promise.reject(new KvorumError("unavailable", "no repository"));
+export const hang = (signal: AbortSignal): Promise<void> =>
+  new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));

@@ -1,0 +1,199 @@
+// A routed service with visitors, on virtual time. It joins the planner, the routing table, and each
+// node's balancer and request counters. Only the application and the transport are simulated.
+import assert from "node:assert/strict";
+import {
+  type AttemptOutcome,
+  getServiceOptions,
+  getTaskReadyTime,
+  type ServiceRoutingInfo,
+  type UpdateConfig,
+  type UpdateStatus,
+} from "../../../../../src/model/workload/index.ts";
+import { RoundRobinBalancer } from "../../../../../src/workloads/agent/network/proxy/balancer.ts";
+import { RequestMonitor } from "../../../../../src/workloads/agent/network/signals/request-monitor.ts";
+import { isUpdating } from "../../../../../src/workloads/orchestrator/plan/index.ts";
+import { VersionedRoutingTable } from "../../../../../src/workloads/orchestrator/routing/routing-table.ts";
+import { type FakeSwarm, seeded } from "./fake-swarm.ts";
+import { createSwarm, replicas, template, updateConfig } from "./workloads.ts";
+
+interface Visit {
+  /** True if the task has the image `app:2`. */
+  readonly isNew: boolean;
+  readonly sinceUpdateMs: number;
+  readonly taskAgeMs: number;
+  readonly sequence: number;
+}
+
+/** A response that takes time. It never ends if `afterMs` is infinite. */
+interface SlowResponse {
+  readonly afterMs: number;
+  /** `page` and `stream` send their headers at once, and `download` keeps sending. */
+  readonly kind?: "page" | "stream" | "download";
+  readonly outcome?: AttemptOutcome;
+}
+
+export type Application = (visit: Visit) => AttemptOutcome | SlowResponse;
+
+export interface SiteOptions {
+  readonly seed?: number;
+  readonly count?: number;
+  readonly proxyCount?: number;
+  readonly perSecond?: number;
+  readonly hasHealthCheck?: boolean;
+  readonly isCompose?: boolean;
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly update?: Partial<UpdateConfig>;
+}
+
+const UPSTREAM = "web:80";
+const STEP_MS = 500;
+const MAX_ROLLOUT_MS = 700_000;
+
+export const HANGS: SlowResponse = { afterMs: Number.POSITIVE_INFINITY };
+
+/** Returns the options of a site that asks for the strict comparison. */
+export function compareFor(period: string): Pick<SiteOptions, "labels" | "update"> {
+  return { labels: { "kvorum.update.compare": period }, update: { Order: "start-first" } };
+}
+
+export class RoutedSite implements AsyncDisposable {
+  readonly swarm: FakeSwarm = createSwarm(3);
+  respond: Application;
+  perSecond: number;
+  readonly #random: ReturnType<typeof seeded>;
+  readonly #proxyCount: number;
+  #proxies: readonly { balancer: RoundRobinBalancer; monitor: RequestMonitor }[] = [];
+  #table = new VersionedRoutingTable();
+  #routing: ServiceRoutingInfo | undefined;
+  #updatedAt = 0;
+  #sequence = 0;
+  /** Each function advances a response in progress, and returns whether it has ended. */
+  #responses: (() => boolean)[] = [];
+  /** The expected number of requests until the next one arrives. */
+  #gap = 0;
+
+  private constructor(respond: Application, options: SiteOptions) {
+    this.respond = respond;
+    this.perSecond = options.perSecond ?? 10;
+    this.#random = seeded(options.seed ?? 1);
+    this.#proxyCount = options.proxyCount ?? 1;
+    this.restartAgents();
+    this.swarm.listRequests = () => this.#proxies.flatMap(({ monitor }) => monitor.list());
+  }
+
+  /** Lets `app:1` serve its visitors for a while, and begins the update to `app:2`. */
+  static async deploy(respond: Application, options: SiteOptions = {}): Promise<RoutedSite> {
+    const { count = 3, hasHealthCheck = true, isCompose, labels, update = {} } = options;
+    const site = new RoutedSite(respond, options);
+    const Healthcheck = { Test: hasHealthCheck ? ["CMD", "true"] : ["NONE"] };
+    site.swarm.addService("web", {
+      ...replicas(count),
+      ...(isCompose && { Owner: { FrontEnd: "compose", Kind: "project", Name: "shop" } }),
+      Labels: { "kvorum.route": "shop.test:80", ...labels },
+      TaskTemplate: template({ ContainerSpec: { Image: "app:1", Healthcheck } }),
+      UpdateConfig: updateConfig(update),
+    });
+    const historyMs = Math.max(10_000, 30_000 / (site.perSecond || 10));
+    site.#updatedAt = site.swarm.clock.now() + historyMs;
+    await site.run(historyMs);
+    site.swarm.setImage("web", "app:2");
+    return site;
+  }
+
+  get status(): UpdateStatus {
+    return this.swarm.service("web").updateStatus ?? assert.fail("there is no update");
+  }
+
+  /** The images of the tasks that get traffic. */
+  get routedImages(): readonly string[] {
+    const tasks = this.#routing?.tasks.map(({ id }) => this.swarm.view.tasks.get(id)) ?? [];
+    return [...new Set(tasks.map((task) => task?.spec.ContainerSpec?.Image ?? ""))].sort();
+  }
+
+  /** Discards everything that the leader and the proxies hold in memory. */
+  restartAgents(): void {
+    const { clock, context } = this.swarm;
+    const random = { ...context.platform.random, ...this.#random };
+    this.swarm.electLeader();
+    this.#table = new VersionedRoutingTable();
+    this.#proxies = Array.from({ length: this.#proxyCount }, () => ({
+      balancer: new RoundRobinBalancer({ clock, random }),
+      monitor: new RequestMonitor(clock, async () => undefined),
+    }));
+  }
+
+  /** Deploys `app:2` again, with a forced update as `compose up` does. */
+  retry(): void {
+    const { TaskTemplate: task } = this.swarm.service("web").spec;
+    const ContainerSpec = { ...task.ContainerSpec, Image: "app:2" };
+    const TaskTemplate = { ...task, ContainerSpec, ForceUpdate: task.ForceUpdate + 1 };
+    this.swarm.setService("web", { TaskTemplate });
+  }
+
+  run(ms: number): Promise<void> {
+    return this.swarm.run(ms, () => this.#step(), STEP_MS);
+  }
+
+  /** Runs until the rollout has ended or paused, and returns its state. */
+  async finish(): Promise<UpdateStatus["state"]> {
+    const end = this.swarm.clock.now() + MAX_ROLLOUT_MS;
+    do await this.run(1_000);
+    while (isUpdating(this.swarm.service("web")) && this.swarm.clock.now() < end);
+    return this.status.state;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.swarm[Symbol.asyncDispose]();
+  }
+
+  #step(): void {
+    this.#table.applyView(this.swarm.view);
+    this.#routing = this.#table.since(0).services[0];
+    const backends = (this.#routing?.tasks ?? []).map(({ id, host, revision = 0 }) => {
+      return { taskId: id, host, port: 80, isLocal: false, revision };
+    });
+    for (const { balancer } of this.#proxies) balancer.backends = backends;
+    this.#responses = this.#responses.filter((advance) => !advance());
+    // Requests arrive as a Poisson process.
+    this.#gap -= (this.perSecond * STEP_MS) / 1000;
+    while (this.#gap < 0) {
+      this.#gap -= Math.log((this.#random.int(1e6) + 1) / 1e6);
+      this.#visit();
+    }
+  }
+
+  #visit(): void {
+    const { clock, view } = this.swarm;
+    const proxy = this.#proxies[this.#random.int(this.#proxyCount)] ?? assert.fail();
+    const backend = proxy.balancer.next();
+    const task = backend && view.tasks.get(backend.taskId);
+    if (backend === undefined || task === undefined) return;
+    const response = this.respond({
+      isNew: task.spec.ContainerSpec?.Image === "app:2",
+      sinceUpdateMs: clock.now() - this.#updatedAt,
+      taskAgeMs: clock.wall() - (getTaskReadyTime(task) ?? 0),
+      sequence: this.#sequence++,
+    });
+    const slow = typeof response === "string" ? { afterMs: 0, outcome: response } : response;
+    const { afterMs, kind, outcome = "succeeded" }: SlowResponse = slow;
+    const counter = proxy.monitor.getRevisionCounter(UPSTREAM);
+    counter.setPeriod(getServiceOptions(this.#routing?.labels ?? {}).compareMs);
+    const attempt = counter.begin(backend, proxy.balancer.backends, kind === "stream");
+    assert.ok(attempt !== undefined);
+    if (kind !== undefined) attempt.recordData();
+    const endsAt = clock.now() + afterMs;
+    const advance = (): boolean => {
+      if (kind === "download") attempt.recordData();
+      const isStopped = this.swarm.view.tasks.get(task.id)?.status.state !== "running";
+      if (clock.now() < endsAt && !isStopped) return false;
+      counter.end(attempt, clock.now() < endsAt ? undefined : outcome);
+      proxy.monitor.record(UPSTREAM, outcome === "failed" ? "server-error" : undefined);
+      return true;
+    };
+    if (!advance()) this.#responses.push(advance);
+  }
+}
+
+export function failIf(predicate: (visit: Visit) => boolean): Application {
+  return (visit) => (predicate(visit) ? "failed" : "succeeded");
+}

@@ -173,7 +173,9 @@ describe("scheduled backups", () => {
         ["snapshot", "restore", `-http-addr=${follower.address}:8500`, ...flags, file],
         { encoding: "utf8" },
       );
-    assert.match(restore().stderr, /encrypted: specify -key-file/);
+    // The leader has the key itself.
+    assert.equal(restore().stdout, "Restored snapshot\n");
+    await follower.api.put("kept", "no");
     assert.equal(restore(`-key-file=${keyFile}`).stdout, "Restored snapshot\n");
     assert.equal(await follower.api.get("kept"), "yes");
     const metrics = await follower.api.request("GET", "/v1/agent/metrics?format=prometheus");

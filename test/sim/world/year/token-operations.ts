@@ -1,17 +1,10 @@
-import { Client } from "../../../../src/api/client/index.ts";
-import {
-  describeRestoredTokens,
-  listAclTokens,
-} from "../../../../src/cli/backups/restored-tokens.ts";
-import { REVIVED_TOKENS_NOTICE } from "../../../../src/model/revived-tokens.ts";
 import { defineCases } from "../cases.ts";
 import type { WorldAgent } from "../interfaces.ts";
 import { restartAgent } from "./machine-operations.ts";
-import type { Site } from "./site.ts";
 import type { Delivery, Token } from "./tokens.ts";
 import type { Year } from "./year.ts";
 
-const countRevival = defineCases("year/announced revivals", [
+const countKeptRevocations = defineCases("year/revocations before a restore", [
   "snapshot-restores",
   "application-token-rotations",
 ]);
@@ -106,35 +99,14 @@ export async function rotateManagementToken(year: Year): Promise<boolean> {
   return true;
 }
 
-/**
- * Restores a snapshot. The operator then creates the tokens that it lacks, and deletes those that
- * the command has announced as valid again. Any other stays, and fails the seed.
- */
+/** Restores a snapshot. A token that it revives or removes fails the seed later. */
 export async function restoreSnapshot(year: Year): Promise<boolean> {
-  const { site, tokens, revocations, backups } = year;
-  const { world, random } = site;
-  const { snapshot, management } = random.pick(backups);
+  const { site, revocations, backups } = year;
+  const { random } = site;
+  const snapshot = random.pick(backups);
   site.trace(`the snapshot of index ${snapshot.index} is restored`);
-  const output = await runRestoreCommand(site, random.pick(site.running), snapshot.archive);
+  await site.call(random.pick(site.running), "PUT", "snapshot", { body: snapshot.archive });
   year.syncedRuns.clear();
-  // Only a cluster from `init` keeps the token that has run the restore.
-  if (!world.plan.swarm) world.managementToken = management.secret;
-  await tokens.createMissing();
-  world.managementToken = tokens.management.secret;
-  for (const [secret, purpose] of [...revocations.tokens]) {
-    const accessor = await tokens.findAccessor(secret);
-    if (accessor === undefined) continue;
-    if (!output.includes(accessor) && !output.includes(REVIVED_TOKENS_NOTICE)) continue;
-    countRevival();
-    await tokens.revoke({ secret, purpose, rules: "" });
-  }
+  countKeptRevocations(revocations.tokens.size);
   return true;
-}
-
-/** Takes the steps of `snapshot restore`, and returns what it prints about tokens. */
-async function runRestoreCommand(site: Site, agent: WorldAgent, body: Buffer): Promise<string> {
-  using client = new Client({ address: agent.httpAddress, token: site.world.managementToken });
-  const before = await listAclTokens(client);
-  await site.call(agent, "PUT", "snapshot", { body });
-  return (await describeRestoredTokens(client, before)).join("\n");
 }

@@ -7,7 +7,7 @@ import { DiscoveryRule } from "./discovery-rule.ts";
 import { Revocations } from "./revocations.ts";
 import { Site } from "./site.ts";
 import { inspectSwarm } from "./swarm.ts";
-import { type Token, Tokens } from "./tokens.ts";
+import { Tokens } from "./tokens.ts";
 
 const countStranded = defineExemption("an instance that returns without a valid token");
 
@@ -24,8 +24,7 @@ export class Year {
   readonly tokens: Tokens;
   readonly applications: Applications;
   readonly discovery: DiscoveryRule;
-  /** The saved snapshots, each with the management token of its time. */
-  readonly backups: { readonly snapshot: SavedSnapshot; readonly management: Token }[] = [];
+  readonly backups: SavedSnapshot[] = [];
   /** A certificate of the swarm's previous CA, which is trusted until the rotation has ended. */
   expiringCertificate: CertificateKeyPair | undefined;
   /** The processes whose instances have been in the catalog since the last restore. */
@@ -78,7 +77,7 @@ export class Year {
     const { world, random, running } = this.site;
     const snapshot = await world.saveSnapshot(random.pick(running));
     if (snapshot === undefined) this.site.fail("routine command", "a snapshot cannot be saved");
-    this.backups.push({ snapshot, management: this.tokens.management });
+    this.backups.push(snapshot);
   }
 
   async #finishCaRotation(): Promise<void> {

@@ -70,6 +70,7 @@ export class QueryManager {
   readonly #gossipIntervalMs: number;
   readonly #name: string;
   readonly #open = new Map<number, QueryResponseStream>();
+  #isClosed = false;
 
   constructor(deps: {
     readonly engine: GossipDriver;
@@ -86,6 +87,9 @@ export class QueryManager {
   }
 
   send(options: QueryOptions): QueryResponseStream {
+    // Nothing would end such a query.
+    if (this.#isClosed)
+      throw new KvorumError("unavailable", "Cannot send query: gossip has stopped");
     const { gossip, serf } = this.#engine;
     const relayFactor = options.relayFactor ?? 0;
     if (!Number.isInteger(relayFactor) || relayFactor < 0 || relayFactor > RELAY_FACTOR_MAX)
@@ -153,6 +157,7 @@ export class QueryManager {
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const responses of this.#open.values()) responses.end();
     this.#open.clear();
   }

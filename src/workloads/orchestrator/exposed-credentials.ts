@@ -1,3 +1,4 @@
+import { raceWithAbortSignal } from "../../lib/util/async/abort.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ClusterRow } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
@@ -26,7 +27,8 @@ export function replaceExposedCredentials(context: OrchestratorContext, term: Sc
     if (!exposed.gossipKey) return Number.POSITIVE_INFINITY;
     // Gossip would hand the new key to a removed agent that still runs.
     if (hasLiveRemovedAgent(context, cluster)) return MEMBER_POLL_MS;
-    await context.rotateGossipKey?.();
+    // A query of a pool that stops is never answered.
+    await raceWithAbortSignal(context.rotateGossipKey?.() ?? Promise.resolve(), term.signal);
     // After a change of the row meanwhile, the write conflicts, and the key is replaced again.
     return save(cluster, { ...exposed, gossipKey: false });
   };

@@ -101,7 +101,7 @@ export async function propose<T extends CommandType>(
 ): Promise<CommandResults[T]> {
   if (!context.logVersions.hasMinimum) await context.logVersions.waitForMinimum();
   const { quota, raft, logVersions, platform, restoreFence } = context;
-  if (restoreFence.holdsClients && origin.writeId !== undefined) await restoreFence.holdClient();
+  if (origin.writeId !== undefined && restoreFence.holdsClients) await restoreFence.holdClient();
   const caller = ATTRIBUTED_COMMANDS.has(type) ? origin.token : undefined;
   const writer = (caller === undefined ? "" : describeWriter(context, caller)) + origin.changeLabel;
   let isProposed = false;

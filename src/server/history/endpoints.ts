@@ -318,7 +318,7 @@ export class PastKeys {
       const shownKey = isStart ? this.#options.key : key;
       const isSelected = this.#isSelected(shownKey, action === "purge-tree" && !isStart);
       const stored = isSelected && this.#showsValues ? this.#keys.get(shownKey) : undefined;
-      const entry = stored && this.#mayShow(stored) ? stored : undefined;
+      const entry = stored && this.#mayShow(shownKey, stored) ? stored : undefined;
       const count = isStart ? 0 : yield* this.#undo(record);
       if (action === "delete-tree") addTreeDeletion(versions, event, count);
       else if (isSelected || isStart) versions.push({ ...event, entry });
@@ -334,7 +334,7 @@ export class PastKeys {
     for (const [key, entry] of this.#keys.entries(this.#options.key)) {
       if (!selectsKey(this.#options, key)) break;
       const isSelected = this.#isSelected(key);
-      if (isSelected && !this.#mayShow(entry)) throw createPastValueDenial(entry.key);
+      if (isSelected && !this.#mayShow(key, entry)) throw createPastValueDenial(key);
       if (isSelected) entries.push(entry);
       yield;
     }
@@ -342,9 +342,9 @@ export class PastKeys {
   }
 
   /** A reader that was admitted later must not learn a secret that was replaced before. */
-  #mayShow(entry: KvEntry): boolean {
-    if (this.#options.canSeePast?.(entry.key) ?? true) return true;
-    return this.#present.get(entry.key)?.value === entry.value;
+  #mayShow(key: ByteString, entry: KvEntry): boolean {
+    if (this.#options.canSeePast?.(key) ?? true) return true;
+    return this.#present.get(key)?.value === entry.value;
   }
 
   *#rewind(point: AbsolutePoint): Generator<void, void> {

@@ -79,6 +79,7 @@ describe("the overview of a cluster without the orchestrator", () => {
         tenants: { findFullTenant: () => undefined },
         listNearlyFullPrefixes: () => [],
       },
+      rpc: { hasOtherKey: () => false },
       raft: {
         status: () => ({ ...status, configuration: { servers } }),
         listLowDisks: () => ["lost"],

@@ -25,6 +25,7 @@ function createEnforcer(): AclEnforcer {
     putToken("caller", { policies: [{ id: "rules" }] }),
   ]);
   const service = {
+    node: "db",
     ...{ id: "instance", service: "db", address: "", port: 1, kind: "", enableTagOverride: false },
     weights: { passing: 1, warning: 1 },
   };
@@ -37,9 +38,10 @@ function createEnforcer(): AclEnforcer {
 
 async function isAllowed(method: MethodName, fields: object): Promise<boolean> {
   const request = { ...fields, options: { datacenter: "", token: TOKEN } };
+  const enforcer = createEnforcer();
   let hasRun = false;
   try {
-    await createEnforcer().call(method, request as never, () => {
+    await enforcer.call(method, request as never, () => {
       hasRun = true;
       throw new KvorumError("conflict", "The handler has run");
     });

@@ -9,6 +9,7 @@ import {
   WriteOrigin,
 } from "../../../../src/model/index.ts";
 import { propose, type ServerContext } from "../../../../src/server/context.ts";
+import { RestoreFence } from "../../../../src/server/restore-fence.ts";
 import { authorizeRepeat, readWriteMark, runOnce } from "../../../../src/server/writes/run-once.ts";
 import { UNLIMITED_QUOTA } from "../../../support/unlimited-quota.ts";
 import { bytes, key, StoreHarness } from "../state/harness.ts";
@@ -46,6 +47,7 @@ class Leader extends StoreHarness {
     state: this.store,
     raft: this.raft,
     logVersions: this.logVersions,
+    restoreFence: new RestoreFence(),
     quota: UNLIMITED_QUOTA,
     platform: { clock: { wall: () => this.nowMs, now: () => this.nowMs } },
     getStateAgeMs: () => 5,

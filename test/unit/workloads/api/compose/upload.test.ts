@@ -23,7 +23,7 @@ const repeat = (count: number, line: (index: number) => string): string =>
 describe("an uploaded Compose project", () => {
   it("loads the example project, and pulls its image instead of building it", async () => {
     const read = (name: string): string =>
-      readFileSync(new URL(`../../../../examples/compose/${name}`, import.meta.url), "utf8");
+      readFileSync(new URL(`../../../../../examples/compose/${name}`, import.meta.url), "utf8");
     const workload = await upload(read("compose.yaml"), { ".env": read(".env") });
     assert.equal(workload.services.length, 4);
     assert.match(getWarnings(workload), /app.build: .* pull registry.example.com\/shop:latest$/);

@@ -334,7 +334,8 @@ export class PastKeys {
     for (const [key, entry] of this.#keys.entries(this.#options.key)) {
       if (!selectsKey(this.#options, key)) break;
       const isSelected = this.#isSelected(key);
-      if (isSelected && !this.#mayShow(key, entry)) throw createPastValueDenial(key);
+      if (isSelected && !this.#mayShow(key as ByteString, entry))
+        throw createPastValueDenial(entry.key);
       if (isSelected) entries.push(entry);
       yield;
     }

@@ -203,8 +203,8 @@ describe("a Deployment of processes on three servers with ACLs", { timeout: 600_
     const response = allowWithPatch({ op: "add", path: "/spec/hostPID", value: true });
     const script = `setInterval(() => process.kill(${process.pid}, 0), 500);
       require("node:https").createServer(${JSON.stringify(credentials)}, async (request, reply) => {
-        const { uid } = (await require("node:stream/consumers").json(request)).request;
-        reply.end(JSON.stringify({ response: { uid, ...${JSON.stringify(response)} } }));
+        const { apiVersion, kind, request: { uid } } = await require("node:stream/consumers").json(request);
+        reply.end(JSON.stringify({ apiVersion, kind, response: { uid, ...${JSON.stringify(response)} } }));
       }).listen(process.env.PORT);`;
     const container = {
       name: "hook",

@@ -37,9 +37,11 @@ export class Scenario {
   readonly clients: ServerProcess[] = [];
   readonly build: OldBuild;
   readonly old: string;
+  readonly #settings: object;
   #round = 0;
 
-  constructor(cluster: Cluster, build: OldBuild, old: string) {
+  constructor(cluster: Cluster, build: OldBuild, old: string, settings: object = {}) {
+    this.#settings = settings;
     this.cluster = cluster;
     this.build = build;
     this.old = old;
@@ -59,7 +61,11 @@ export class Scenario {
 
   createAgent(name: string, host: number, program: string, server: boolean): ServerProcess {
     const { address, directory } = this.server(0);
-    const config = { server, retry_join: this.cluster.servers.map((one) => one.address) };
+    const config = {
+      ...this.#settings,
+      server,
+      retry_join: this.cluster.servers.map((one) => one.address),
+    };
     return new ServerProcess({
       program,
       name,
@@ -181,11 +187,16 @@ export async function runUpgrade(
   t: TestContext,
   build: OldBuild,
   upgrade: (scenario: Scenario) => Promise<void>,
+  settings: object = {},
 ): Promise<void> {
   const old = await oldProgram(t, build);
   if (old === undefined) return;
-  await using cluster = await Cluster.form({ servers: 3, program: old, config: CONFIG });
-  await using scenario = new Scenario(cluster, build, old);
+  await using cluster = await Cluster.form({
+    servers: 3,
+    program: old,
+    config: { ...CONFIG, ...settings },
+  });
+  await using scenario = new Scenario(cluster, build, old, settings);
   await withLogs([...cluster.servers, ...scenario.clients], async () => {
     await upgrade(scenario);
     await scenario.writers.progress(5);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { randomUUID } from "node:crypto";
+import { randomBytes, randomUUID } from "node:crypto";
 import { it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { UPGRADE_HOLD_KEY } from "../../../src/model/index.ts";
@@ -125,18 +125,23 @@ it(
     }),
 );
 
-it("a held upgrade from the previous release, and the way back, fail no write", OPTIONS, (t) =>
-  runUpgrade(t, PREVIOUS_BUILD, async (scenario) => {
-    await cli(scenario.old, scenario.server(0), "kv", "put", UPGRADE_HOLD_KEY, "yes");
-    scenario.addClient("new-client", PROGRAM);
-    await scenario.checkClients();
-    await restartEachServer(scenario, PROGRAM);
-    await scenario.checkClients();
-    await scenario.checkCli(scenario.old, scenario.server(0));
-    // The leader restarts last, so this round tests a new leader with old followers.
-    await restartEachServer(scenario, scenario.old);
-    await scenario.checkCli(PROGRAM, scenario.server(0));
-  }),
+it("a held upgrade of a cluster with a gossip key, and the way back, fail no write", OPTIONS, (t) =>
+  runUpgrade(
+    t,
+    PREVIOUS_BUILD,
+    async (scenario) => {
+      await cli(scenario.old, scenario.server(0), "kv", "put", UPGRADE_HOLD_KEY, "yes");
+      scenario.addClient("new-client", PROGRAM);
+      await scenario.checkClients();
+      await restartEachServer(scenario, PROGRAM);
+      await scenario.checkClients();
+      await scenario.checkCli(scenario.old, scenario.server(0));
+      // The leader restarts last, so this round tests a new leader with old followers.
+      await restartEachServer(scenario, scenario.old);
+      await scenario.checkCli(PROGRAM, scenario.server(0));
+    },
+    { encrypt: randomBytes(32).toString("base64") },
+  ),
 );
 
 defineRolloutUpgradeTest(OLDEST_PEER_BUILD);

@@ -6,8 +6,9 @@ import { runsProgram } from "../../../../src/server/workloads/access/programs.ts
 import { classifyMethod } from "../../../e2e/cluster/gate/classification.ts";
 import { buildRpcSample } from "../../../e2e/cluster/gate/rpc-samples.ts";
 
-/** The other administrative writes. Each manages the store, or ends something. */
-const HARMLESS = /^(Acl|History|Notify|Operator)\.|^(Transfer\.Cancel|Kubernetes\.Delete)$/;
+/** The other administrative writes. Each manages the store, reads logs, or ends something. */
+const HARMLESS =
+  /^(Acl|History|Notify|Operator)\.|^(Swarm\.TakeLogs|Transfer\.Cancel|Kubernetes\.Delete)$/;
 
 describe("a server that any machine can join", () => {
   it("knows for every administrative write whether it runs a program", () => {

@@ -80,8 +80,8 @@ async function save(
       terminal,
       `Error saving snapshot: ${path} is not a regular file; to stream a snapshot, use GET /v1/snapshot`,
     );
-  const query = { ...client.readQuery, ...(!isPlain && { "file-key": "" }) };
-  const message = await client.open("GET", "/v1/snapshot", { query });
+  const headers = isPlain ? {} : { [SNAPSHOT_KEY_HEADER]: "wanted" };
+  const message = await client.open("GET", "/v1/snapshot", { query: client.readQuery, headers });
   if (message.statusCode !== 200)
     throw createStatusError({
       status: message.statusCode ?? 0,

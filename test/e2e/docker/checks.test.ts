@@ -57,6 +57,7 @@ describe("Docker checks against a real daemon", { timeout: 120_000 }, () => {
         bootstrap_expect: 1,
         performance: { raft_multiplier: 1 },
         enable_script_checks: true,
+        http_config: { allow_admin_from: ["198.18.0.0/15"] },
       },
       env: { DOCKER_HOST: `unix://${socket}` },
       ...place,

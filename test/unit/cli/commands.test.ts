@@ -376,7 +376,7 @@ describe("commands that call an agent", () => {
     const directory = createTempDirectory("snapshot");
     try {
       await using agent = await ScriptedAgent.start([
-        { request: "GET /v1/snapshot?file-key=", answer: "this is no archive, but long enough" },
+        { request: "GET /v1/snapshot", answer: "this is no archive, but long enough" },
       ]);
       const path = join(directory, "s.snap");
       const { code, err } = await kvorum(["snapshot", "save", path], agent);

@@ -27,18 +27,20 @@ export const snapshotRoutes: readonly Route[] = [
     parameters: [
       DC,
       queryParam("stale", "presence", "Allow any server to respond, possibly with stale data"),
-      queryParam(
-        "file-key",
-        "presence",
-        `If the store is encrypted, return a key for the caller's file in \`${SNAPSHOT_KEY_HEADER}\``,
-      ),
+      {
+        name: SNAPSHOT_KEY_HEADER,
+        in: "header",
+        kind: "text",
+        description:
+          "With any value, an encrypted store returns a key for the caller's file in the same header",
+      },
     ],
     responses: { 200: "A gzipped archive with checksums" },
     async handle(call, context) {
       const { chunks, meta } = await context.backend.saveSnapshot(
         {
           options: snapshotOptions(call, context),
-          ...(call.query.has("file-key") && { wantsFileKey: true }),
+          ...(call.header(SNAPSHOT_KEY_HEADER.toLowerCase()) !== "" && { wantsFileKey: true }),
           ...(await describeCaller(call, context)),
         },
         call.onGone,

@@ -16,9 +16,11 @@ export function buildServerSettings(
     id,
     files,
     replicationToken,
+    issuedToken,
   }: Pick<ServerSettings, "id"> & {
     readonly files: FileSystem;
     readonly replicationToken: () => string;
+    readonly issuedToken?: string | undefined;
   },
 ): ServerSettings {
   return {
@@ -42,7 +44,11 @@ export function buildServerSettings(
     storeQuotaBytes: config.limits.storeQuotaBytes,
     kvPrefixQuotaBytes: config.limits.kvPrefixQuotaBytes,
     journalValues: config.access.journalValues,
-    access: { ...accessSettings(config, files), replicationToken },
+    access: {
+      ...accessSettings(config, files),
+      replicationToken,
+      isFoundingToken: issuedToken === config.access.tokens.master,
+    },
   };
 }
 

@@ -268,7 +268,12 @@ function buildServer(
         });
   const server: Server = createServer({
     settings: {
-      ...buildServerSettings(config, { id: storage.id, files: platform.files, replicationToken }),
+      ...buildServerSettings(config, {
+        id: storage.id,
+        files: platform.files,
+        replicationToken,
+        issuedToken: options.issuedToken,
+      }),
       usesSwarmCertificates: identity !== undefined,
       checkMayRunWorkloads: () => admission.checkMayRunWorkloads(),
       logVersion,

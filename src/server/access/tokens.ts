@@ -29,6 +29,8 @@ export interface ServerAclSettings {
   readonly datacenter: string;
   /** `acl.tokens.master`: the leader creates this token if it does not exist. */
   readonly masterToken?: string | undefined;
+  /** Whether `kvorum init` has chosen that token. It is then created once, so that it can be revoked. */
+  readonly isFoundingToken?: boolean;
   /**
    * The primary datacenter, which owns policies, roles and global tokens. Undefined if this
    * datacenter manages its own.

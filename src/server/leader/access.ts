@@ -19,6 +19,9 @@ import { writeAcl, writeAclInBatches } from "../endpoints/acl/write.ts";
 import { TOKEN_EXPIRY_CONFIRMATION_MS, TOKEN_GC_INTERVAL_MS } from "../limits.ts";
 import type { StateStore } from "../state/index.ts";
 
+/** The settings of the servers that have created their founding token. */
+const foundedClusters = new WeakSet<ServerContext["access"]["settings"]>();
+
 /**
  * Creates the built-in policies and tokens, then periodically deletes expired tokens and tokens of
  * removed nodes.
@@ -54,7 +57,8 @@ export async function startAclMaintenance(
 
 async function createBuiltins(context: ServerContext, isAfterRestore: boolean): Promise<void> {
   const { acl } = context.state;
-  const { masterToken } = context.access.settings;
+  const { settings } = context.access;
+  const masterToken = foundedClusters.has(settings) ? undefined : settings.masterToken;
   // Do not add built-in policies after a restore, so that the policies match the snapshot exactly
   // and an operator can compare them with the source. The next ACL write or leader adds them.
   const keepsPolicies = isAfterRestore && acl.list("aclPolicies").value.length > 0;
@@ -85,6 +89,7 @@ async function createBuiltins(context: ServerContext, isAfterRestore: boolean): 
     changes.push({ table: "aclTokens", seen: 0, put });
   }
   if (changes.length > 0) await writeAcl(context, SAFE_TO_REPEAT, changes);
+  if (settings.isFoundingToken === true) foundedClusters.add(settings);
 }
 
 /**

@@ -67,7 +67,7 @@ export class OutdatedServers {
     await Promise.all(this.#queries);
   }
 
-  /** Returns what the operator must do, if one of these servers is running an outdated release. */
+  /** Returns the upgrade instructions, if one of these servers runs an unsupported release. */
   findAdvice(servers: readonly { readonly id: string }[], minLogVersion = 0): string | undefined {
     const since = this.#clock.now() - REFUSAL_MEMORY_MS;
     const refusals = servers.flatMap(({ id }) => this.#refusals.get(id) ?? []);

@@ -17,7 +17,10 @@ export interface OfflineState {
   readonly hasGaps?: boolean;
 }
 
-/** Writes the state as a snapshot file, encrypted with `master`, and reads it back. Never replaces a file. */
+/**
+ * Writes the state to a new snapshot file, and verifies it. Encrypts it if `master` is given. Rejects
+ * with code `conflict` if the file exists.
+ */
 export async function saveStateFile(
   { files, clock }: Pick<Platform, "files" | "clock">,
   path: string,

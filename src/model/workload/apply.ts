@@ -109,7 +109,7 @@ export const NAMESPACE_TABLES = [
   "tasks",
 ] as const satisfies readonly (keyof NamespaceContents)[];
 
-/** The HTTP header that carries `getApplyBasis`. */
+/** The HTTP header with the checksum of the services that a client saw. See `getApplyBasis`. */
 export const APPLY_BASIS_HEADER = "x-kvorum-basis";
 
 /** Returns a checksum of the services that a client saw in a namespace. Their IDs are random. */

@@ -131,7 +131,7 @@ function includesKind(kinds: JournalRequest["kinds"], kind: JournalPayload["kind
   return kinds.length === 0 || kinds.includes(kind);
 }
 
-/** Returns an event without the details that the reader may not see, or nothing. */
+/** Removes the details that the reader may not see. Returns an empty list if it hides the event. */
 function adaptToReader(event: JournalEvent, request: JournalRequest): readonly JournalEvent[] {
   const { what } = event;
   const showsScale = request.workloads === true && includesKind(request.kinds, "scale");

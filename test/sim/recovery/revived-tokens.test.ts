@@ -24,13 +24,14 @@ async function revokeToken({ client, world }: Site) {
     assert.ok(!output.includes(revoked.SecretID) && !output.includes(kept.AccessorID), output);
   };
   const newer = await create("newer");
-  await world.scheduler.sleep(1_000);
   /** Returns whether the revoked, the kept and the newer token are valid on a server. */
   const listValid = ({ running }: WorldAgent): boolean[] => {
     assert.ok(running !== undefined && "state" in running);
     const { acl } = running.state;
     return [revoked, kept, newer].map(({ AccessorID }) => !!acl.get("aclTokens", AccessorID).value);
   };
+  const isReplicated = (): boolean => world.servers.every((server) => listValid(server)[2]);
+  assert.ok(await world.until(isReplicated, 10_000), "every server has the newer token");
   return { atMs, checkOutput, listValid };
 }
 

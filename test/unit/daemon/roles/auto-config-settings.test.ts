@@ -19,7 +19,7 @@ const hasPath = (tree: unknown, key: string): boolean =>
   key.split(".").reduce((at, name) => (at as Record<string, unknown>)?.[name], tree) !== undefined;
 
 describe("the settings of an auto_config response", () => {
-  it("all apply if they come from an unchanged server", async () => {
+  it("are all applied if the server sends only its standard ones", async () => {
     const settings = await fetchSettings();
     assert.deepEqual(selectAllowedSettings(settings), settings);
   });

@@ -94,6 +94,7 @@ export const AREAS: readonly Area[] = [
     tests: ["server/verification", "server/replica-verifier"],
   },
   { name: "acl", sources: ["model/acl/"], tests: ["model/acl/", "server/access/token"] },
+  { name: "discovery", sources: ["agent/discovery/"], tests: ["agent/discovery/"] },
   { name: "client", sources: ["api/client/"], tests: ["api/client/", "cli/kv-"] },
   {
     name: "planner",

@@ -86,7 +86,7 @@ export class AntiEntropy implements Disposable {
   #node: LocalNodeInfo;
   #state: SyncState = "full";
   #timer: Disposable | undefined;
-  /** Time of the next full sync. */
+  /** Time of the next full sync, or infinity if none is scheduled. It is 0 before the start. */
   #dueAt = 0;
   #running = false;
   /** Whether the local state changed during the current sync. */
@@ -125,6 +125,7 @@ export class AntiEntropy implements Disposable {
 
   /** Starts with a full sync. */
   start(): void {
+    this.#cancelFullSync();
     this.#scheduleFullSync(0);
   }
 
@@ -157,7 +158,7 @@ export class AntiEntropy implements Disposable {
     this.#readFromLeader = true;
     this.#waiters.recordAnswer();
     if (this.#running) this.#serverUpDuringSync = true;
-    else if (this.#options.platform.clock.now() + ms < this.#dueAt) this.#scheduleFullSync(ms);
+    else this.#scheduleFullSync(ms);
   }
 
   [Symbol.dispose](): void {
@@ -272,15 +273,22 @@ export class AntiEntropy implements Disposable {
     this.#scheduleFullSync(base + random.int(base * this.#scale()));
   }
 
+  /** Brings the next full sync forward. Never delays it, or repeated events would prevent it. */
   #scheduleFullSync(ms: number): void {
-    this.#timer?.[Symbol.dispose]();
-    if (this.#stopped) return;
     const { clock } = this.#options.platform;
+    if (this.#stopped || clock.now() + ms >= this.#dueAt) return;
+    this.#cancelFullSync();
     this.#dueAt = clock.now() + ms;
     this.#timer = clock.after(ms, () => this.#startFullSync());
   }
 
+  #cancelFullSync(): void {
+    this.#timer?.[Symbol.dispose]();
+    this.#dueAt = Number.POSITIVE_INFINITY;
+  }
+
   #startFullSync(): void {
+    this.#cancelFullSync();
     this.#fullDue = this.#running;
     if (!this.#running) this.#sync(() => this.#fullSync());
   }

@@ -214,3 +214,31 @@ describe("external checks", () => {
     });
   });
 });
+
+describe("anti-entropy", () => {
+  it("removes a stray instance while a service is denied and another keeps changing [slow]", () =>
+    runScenario({ seed: 1, servers: 1, clients: 1, featureNames: ["acls"] }, async (world, api) => {
+      const agent = world.getAgent(1);
+      const registerLocally = async (body: object, token: string): Promise<void> => {
+        const response = await agent.http("PUT", "/v1/agent/service/register", { body, token });
+        assert.equal(response.status, 200, response.text);
+      };
+      const listInstances = async () => JSON.stringify(await api.get(`catalog/node/${agent.name}`));
+      const { token } = await api.withRules("app", 'service "denied" { policy = "write" }');
+      await registerLocally({ Name: "denied" }, token);
+      await api.delete(
+        `acl/token/${await api.withToken(token).get("acl/token/self", "AccessorID")}`,
+      );
+      await api.put("catalog/deregister", { Node: agent.name, ServiceID: "denied" });
+      await world.scheduler.sleep(120_000);
+      const Service = { Service: "stray" };
+      await api.put("catalog/register", { Node: agent.name, SkipNodeUpdate: true, Service });
+      assert.match(await listInstances(), /stray/);
+      for (let Port = 1; Port <= 24; Port++) {
+        await registerLocally({ Name: "web", Port }, api.token);
+        await world.scheduler.sleep(5_000);
+      }
+      assert.match(await listInstances(), /"web"/);
+      assert.doesNotMatch(await listInstances(), /stray|denied/);
+    }));
+});

@@ -195,7 +195,7 @@ function formatProblem(problem: ReportedProblem, now: number): readonly string[]
 }
 
 function formatCluster(overview: ClusterOverview): readonly string[] {
-  const { Quorum, Nodes, Totals, Orchestrated } = overview;
+  const { Quorum, Nodes, Totals } = overview;
   const leadership =
     Quorum.Leader === ""
       ? "no leader, so this may be out of date"
@@ -210,7 +210,8 @@ function formatCluster(overview: ClusterOverview): readonly string[] {
   return [
     `Servers:  ${countOf(Quorum.Voters, "voter")}, ${leadership}`,
     ...(Nodes.length > 0 ? [`Nodes:    ${nodes}${asOf}`] : []),
-    ...(Orchestrated
+    // Only workloads are counted, so 0 would be wrong for a catalog with other services.
+    ...(Totals.Services > 0
       ? [
           `Services: ${Totals.Services}, with ${countOf(Totals.RunningTasks, "running task")}${asOf}`,
         ]

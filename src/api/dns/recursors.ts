@@ -30,6 +30,8 @@ export class UpstreamDnsForwarder {
   readonly #logger: Logger;
   readonly #job: Job;
   #inFlight = 0;
+  /** The name that last got an error code, until a lookup succeeds. */
+  #failedName: string | undefined;
 
   constructor(
     platform: Pick<Platform, "network" | "clock" | "random">,
@@ -54,6 +56,9 @@ export class UpstreamDnsForwarder {
   ): Promise<Buffer | undefined> {
     if (this.#inFlight >= MAX_CONCURRENT_RECURSIONS) {
       this.#metrics.dropped.add(1);
+      this.#job.recordFailure(
+        `${MAX_CONCURRENT_RECURSIONS} queries are waiting; check that no recursor forwards them back to this agent`,
+      );
       return undefined;
     }
     this.#inFlight += 1;
@@ -108,10 +113,13 @@ export class UpstreamDnsForwarder {
   ): Promise<Buffer | undefined> {
     try {
       const answer = await this.#exchange(recursor, question, transport, timeoutMs);
-      // An error code may be the fault of the queried domain, so any response is a success.
-      this.#job.recordSuccess();
       const code = (answer[3] ?? 0) & 15;
-      if (code === NO_ERROR || code === NAME_ERROR) return answer;
+      if (code === NO_ERROR || code === NAME_ERROR) {
+        this.#failedName = undefined;
+        this.#job.recordSuccess();
+        return answer;
+      }
+      this.#recordErrorCode(recursor, question, code);
       const isRefused = code === REFUSED;
       const message = isRefused ? "Recursor refused the query" : "Recursor returned an error";
       this.#logger.debug(message, { recursor, code }, { isEvidence: isRefused });
@@ -121,6 +129,15 @@ export class UpstreamDnsForwarder {
     }
     this.#metrics.recursorFailed.add(1);
     return undefined;
+  }
+
+  /** Errors for only one name may be the fault of its domain, so they do not count as failures. */
+  #recordErrorCode(recursor: string, question: Buffer, code: number): void {
+    const name = question.toString("latin1", 12, questionEnd(question) - 4).toLowerCase();
+    if (code === REFUSED) this.#job.recordFailure(`recursor ${recursor}: it refuses the queries`);
+    else if (name !== (this.#failedName ?? name))
+      this.#job.recordFailure(`recursor ${recursor}: it answers different names with an error`);
+    this.#failedName = name;
   }
 
   async #exchange(

@@ -129,9 +129,10 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
   registerQueueMetrics(scope, metrics);
   const network = new RealNetwork();
   const loopLag = scope.use(new EventLoopLagProbe(metrics));
+  const jobs = new JobSupervisor(realClock);
   if (targets?.statsdAddress || targets?.dogstatsdAddress || targets?.statsiteAddress) {
     const deps = { network, clock: realClock, logger: log.logger.named("telemetry") };
-    metrics.setSink(scope.use(new TelemetryExporter({ ...deps, targets, style, metrics })));
+    metrics.setSink(scope.use(new TelemetryExporter({ ...deps, targets, style, metrics, jobs })));
   }
   const { audit } = options;
   return {
@@ -143,7 +144,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
     disks: hostDisks,
     log,
     metrics,
-    jobs: new JobSupervisor(realClock),
+    jobs,
     memory: readMemoryLimits(),
     collectGarbage: async () => (await import("./release-memory.ts")).releaseMemory(),
     metricsView: metrics,

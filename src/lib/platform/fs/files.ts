@@ -84,9 +84,12 @@ export class LocalFileSystem implements FileSystem {
     { private: isPrivate = false }: { readonly private?: boolean } = {},
   ): Promise<void> {
     await withDiskError("create directory", path, async () => {
-      const first = await mkdir(path, {
-        recursive: true,
-        mode: isPrivate ? PRIVATE_DIRECTORY_MODE : 0o755,
+      const mode = isPrivate ? PRIVATE_DIRECTORY_MODE : 0o755;
+      const first = await mkdir(path, { recursive: true, mode }).catch(async (error: unknown) => {
+        if (getSystemErrorCode(error) !== "ENOENT") throw error;
+        // Node's recursive form reports ENOENT for a read-only file system. This one has the cause.
+        await mkdir(path, { mode });
+        return path;
       });
       if (first === undefined && isPrivate) await restrictToOwner(path);
       // Sync an existing directory too. A process that was killed before its sync leaves entries

@@ -1,6 +1,7 @@
 import { memoizeByObject } from "../../util/memoize.ts";
 import type { Clock, Counter, Metrics } from "../interfaces.ts";
 import { METRICS_INTERVAL_MS, TELEMETRY_SAMPLES_MAX } from "../limits.ts";
+import type { Job, JobSupervisor } from "../time/jobs.ts";
 import type { MetricLineSender, MetricSenderDeps, TelemetrySeries, TelemetrySink } from "./sink.ts";
 import { StatsdSender } from "./statsd.ts";
 import { StatsiteSender } from "./statsite.ts";
@@ -78,11 +79,13 @@ export interface TelemetryExporterOptions extends MetricSenderDeps {
   readonly targets: TelemetryTargets;
   readonly style: Pick<StatsdLineFormat, "prefix" | "hostName">;
   readonly metrics: Metrics & { refresh(): void };
+  readonly jobs: JobSupervisor;
 }
 
 interface Target {
   readonly buffer: MetricsBuffer;
   readonly sender: MetricLineSender;
+  readonly job: Job;
 }
 
 /** Flushes buffered metrics to external receivers ten times per second. Never blocks the caller. */
@@ -94,24 +97,27 @@ export class TelemetryExporter implements TelemetrySink, AsyncDisposable {
   #timer: Disposable;
   #refreshedAt: number;
 
-  constructor({ targets, style, network, clock, logger, metrics }: TelemetryExporterOptions) {
+  constructor(options: TelemetryExporterOptions) {
+    const { targets, style, network, clock, logger, metrics, jobs } = options;
     const deps = { network, clock, logger };
     const plain = { ...style, labels: "parts" as const, tags: [] };
     const tagged = { ...style, labels: "tags" as const, tags: targets.dogstatsdTags };
     const found: Target[] = [];
-    const add = (lineStyle: StatsdLineFormat, sender: MetricLineSender): void => {
-      found.push({ buffer: new MetricsBuffer(new StatsdLineFormatter(lineStyle)), sender });
+    const add = (kind: string, lineStyle: StatsdLineFormat, sender: MetricLineSender): void => {
+      const job = jobs.add({ name: `${kind} export`, isPassive: true });
+      found.push({ buffer: new MetricsBuffer(new StatsdLineFormatter(lineStyle)), sender, job });
     };
     if (targets.statsiteAddress !== "")
-      add(plain, new StatsiteSender(withDefaultPort(targets.statsiteAddress), deps));
+      add("statsite", plain, new StatsiteSender(withDefaultPort(targets.statsiteAddress), deps));
     const datagrams = (address: string): MetricLineSender => {
       const path = /^unix(?:gram)?:\/\/(.+)$/.exec(address)?.[1];
       return path === undefined
         ? new StatsdSender(withDefaultPort(address), deps)
         : new UnixSocketMetricSender(path, logger);
     };
-    if (targets.statsdAddress !== "") add(plain, datagrams(targets.statsdAddress));
-    if (targets.dogstatsdAddress !== "") add(tagged, datagrams(targets.dogstatsdAddress));
+    if (targets.statsdAddress !== "") add("StatsD", plain, datagrams(targets.statsdAddress));
+    if (targets.dogstatsdAddress !== "")
+      add("DogStatsD", tagged, datagrams(targets.dogstatsdAddress));
     this.#targets = found;
     this.#clock = clock;
     this.#metrics = metrics;
@@ -138,6 +144,7 @@ export class TelemetryExporter implements TelemetrySink, AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#timer[Symbol.dispose]();
     this.#send();
+    for (const { job } of this.#targets) job[Symbol.dispose]();
     await Promise.all(this.#targets.map(({ sender }) => sender[Symbol.asyncDispose]()));
   }
 
@@ -153,7 +160,9 @@ export class TelemetryExporter implements TelemetrySink, AsyncDisposable {
 
   #send(): void {
     let dropped = 0;
-    for (const { buffer, sender } of this.#targets) {
+    for (const { buffer, sender, job } of this.#targets) {
+      if (sender.failure === undefined) job.recordSuccess();
+      else job.recordFailure(sender.failure);
       dropped += buffer.takeDropped();
       if (!sender.ready) continue;
       const lines = buffer.take();

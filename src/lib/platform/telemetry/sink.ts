@@ -10,6 +10,8 @@ export interface MetricSenderDeps {
 export interface MetricLineSender extends AsyncDisposable {
   /** Whether the transport can send. Until then, metrics are buffered up to a limit. */
   readonly ready: boolean;
+  /** Why the last attempt to connect or to send has failed, if it has. */
+  readonly failure: string | undefined;
   /** Sends lines without blocking. Returns false if they were dropped. */
   send(lines: readonly string[]): boolean;
 }

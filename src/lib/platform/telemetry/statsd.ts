@@ -1,3 +1,4 @@
+import { getErrorMessage } from "../../util/errors.ts";
 import { formatAddress, parseAddress } from "../dial/index.ts";
 import type { DatagramPeer, DatagramSocket } from "../interfaces.ts";
 import { TELEMETRY_DATAGRAM_BYTES, TELEMETRY_RETRY_MS } from "../limits.ts";
@@ -8,11 +9,11 @@ import type { MetricLineSender, MetricSenderDeps } from "./sink.ts";
  * `telemetry.dogstatsd_addr`.
  */
 export class StatsdSender implements MetricLineSender {
+  failure: string | undefined;
   readonly #address: string;
   readonly #deps: MetricSenderDeps;
   #open: { readonly socket: DatagramSocket; readonly to: DatagramPeer } | undefined;
   #closed = false;
-  #hasWarned = false;
   #retry: Disposable | undefined;
 
   constructor(address: string, deps: MetricSenderDeps) {
@@ -28,6 +29,7 @@ export class StatsdSender implements MetricLineSender {
   send(lines: readonly string[]): boolean {
     if (this.#open === undefined) return false;
     const { socket, to } = this.#open;
+    this.failure = undefined;
     for (const datagram of packDatagrams(lines)) socket.send(datagram, to);
     return true;
   }
@@ -52,13 +54,17 @@ export class StatsdSender implements MetricLineSender {
         formatAddress(ip.includes(":") ? "::" : "0.0.0.0", 0),
         {
           onMessage: () => undefined,
-          onSendFailed: () => undefined,
+          onSendFailed: (_to, error) => {
+            this.failure = getErrorMessage(error);
+          },
         },
       );
+      this.failure = undefined;
       if (this.#closed) await socket[Symbol.asyncDispose]();
       else this.#open = { socket, to: { host: ip, port } };
     } catch (error) {
-      logger[this.#hasWarned ? "debug" : "warn"](
+      // Warn only once, because the outage may be long.
+      logger[this.failure === undefined ? "warn" : "debug"](
         "Cannot send metrics: receiver is unreachable",
         {
           address: this.#address,
@@ -66,7 +72,7 @@ export class StatsdSender implements MetricLineSender {
         },
         { isEvidence: true },
       );
-      this.#hasWarned = true; // Warn only once, because the outage may be long.
+      this.failure = getErrorMessage(error);
       if (!this.#closed)
         this.#retry = clock.after(TELEMETRY_RETRY_MS, () => void this.#openSocket());
     }

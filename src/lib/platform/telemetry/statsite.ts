@@ -12,11 +12,11 @@ const TELEMETRY_CONNECT_TIMEOUT_MS = 2_000;
  * disconnected or while the receiver is not reading.
  */
 export class StatsiteSender implements MetricLineSender {
+  failure: string | undefined;
   readonly #address: string;
   readonly #deps: MetricSenderDeps;
   #connection: Connection | undefined;
   #closed = false;
-  #hasWarned = false;
   #retry: Disposable | undefined;
 
   constructor(address: string, deps: MetricSenderDeps) {
@@ -31,7 +31,10 @@ export class StatsiteSender implements MetricLineSender {
 
   send(lines: readonly string[]): boolean {
     const connection = this.#connection;
-    if (connection === undefined || connection.buffered > TELEMETRY_BACKLOG_BYTES) return false;
+    if (connection === undefined) return false;
+    const isFull = connection.buffered > TELEMETRY_BACKLOG_BYTES;
+    this.failure = isFull ? "the receiver is not reading" : undefined;
+    if (isFull) return false;
     connection.write(Buffer.from(lines.map((line) => `${line}\n`).join("")));
     return true;
   }
@@ -50,7 +53,7 @@ export class StatsiteSender implements MetricLineSender {
         () => ({ onData: () => undefined, onClose: (error) => this.#onDisconnect(error) }),
         TELEMETRY_CONNECT_TIMEOUT_MS,
       );
-      this.#hasWarned = false;
+      this.failure = undefined;
       if (this.#closed) connection.end();
       else this.#connection = connection;
     } catch (error) {
@@ -63,15 +66,13 @@ export class StatsiteSender implements MetricLineSender {
     this.#connection = undefined;
     if (this.#closed) return;
     // Warn once per outage.
-    logger[this.#hasWarned ? "debug" : "warn"](
+    const level = this.failure === undefined ? "warn" : "debug";
+    this.failure = error === undefined ? "connection closed" : getErrorMessage(error);
+    logger[level](
       "Cannot send metrics: receiver is unreachable",
-      {
-        address: this.#address,
-        error: error === undefined ? "connection closed" : getErrorMessage(error),
-      },
+      { address: this.#address, error: this.failure },
       { isEvidence: true },
     );
-    this.#hasWarned = true;
     this.#retry?.[Symbol.dispose]();
     this.#retry = clock.after(TELEMETRY_RETRY_MS, () => void this.#connect());
   }

@@ -9,11 +9,11 @@ import { packDatagrams } from "./statsd.ts";
  * Sends metrics to a Unix datagram socket. They are dropped while the receiver is absent or slow.
  */
 export class UnixSocketMetricSender implements MetricLineSender {
+  failure: string | undefined;
   readonly #path: string;
   readonly #logger: Logger;
   readonly #opening: Promise<void>;
   #socket: UnixDatagramSocket | undefined;
-  #isFailing = false;
 
   constructor(path: string, logger: Logger) {
     this.#path = path;
@@ -29,13 +29,13 @@ export class UnixSocketMetricSender implements MetricLineSender {
     if (this.#socket === undefined) return false;
     let error: string | undefined;
     for (const datagram of packDatagrams(lines)) error ??= this.#socket.send(datagram);
-    if (error !== undefined && !this.#isFailing)
+    if (error !== undefined && this.failure === undefined)
       this.#logger.warn("Cannot send metrics: receiver is unreachable", {
         address: this.#path,
         error,
       });
-    this.#isFailing = error !== undefined;
-    return !this.#isFailing;
+    this.failure = error;
+    return error === undefined;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -49,7 +49,8 @@ export class UnixSocketMetricSender implements MetricLineSender {
       this.#socket = await openUnixDatagramSocket(this.#path);
     } catch (error) {
       crashOnBug(error);
-      this.#logger.warn(`Cannot send metrics: ${getErrorMessage(error)}`, { address: this.#path });
+      this.failure = getErrorMessage(error);
+      this.#logger.warn(`Cannot send metrics: ${this.failure}`, { address: this.#path });
     }
   }
 }

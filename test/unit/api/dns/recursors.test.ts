@@ -65,9 +65,9 @@ describe("Recursors", () => {
     assert.equal(failed, 2);
   });
 
-  it("reports silent recursors as a job until one responds, even with an error", async () => {
+  it("reports silent recursors as a job until one answers", async () => {
     await using silent = await TestRecursor.start(SILENT);
-    await using failing = await TestRecursor.start(FAILING);
+    await using good = await TestRecursor.start(GOOD);
     await using dns = await TestDns.start(
       {},
       { recursors: [silent.address], recursorTimeoutMs: 10 },
@@ -78,9 +78,33 @@ describe("Recursors", () => {
       await dns.jobs.waitForError("DNS forwarding"),
       `recursor ${silent.address}: no response in 10 ms`,
     );
-    dns.configure({ recursors: [failing.address] });
+    dns.configure({ recursors: [good.address], recursorTimeoutMs: 5_000 });
     await queryDns(query);
     assert.deepEqual(dns.jobs.listOverdue(), []);
+  });
+
+  it("reports errors for different names as a job, but not those of one name", async () => {
+    await using failing = await TestRecursor.start(FAILING);
+    await using dns = await TestDns.start({}, { recursors: [failing.address] });
+    const ask = (text: string) => queryDns({ server: "127.0.0.1", port: dns.port, text });
+    for (const text of ["A a.test", "AAAA a.test", "A A.test"]) await ask(text);
+    assert.deepEqual(dns.jobs.listOverdue(), []);
+    await ask("A b.test");
+    assert.match(await dns.jobs.waitForError("DNS forwarding"), /different names with an error/);
+  });
+
+  it("reports a recursor that refuses the agent as a job", async () => {
+    await using refusing = await TestRecursor.start((query) => reply(query, [], { code: 5 }));
+    await using dns = await TestDns.start({}, { recursors: [refusing.address] });
+    await queryDns({ server: "127.0.0.1", port: dns.port, text: "A a.test" });
+    assert.match(await dns.jobs.waitForError("DNS forwarding"), /refuses the queries/);
+  });
+
+  it("reports a forwarding loop as a job [slow]", async () => {
+    await using dns = await TestDns.start({}, {});
+    dns.configure({ recursors: [`127.0.0.1:${dns.port}`], recursorTimeoutMs: 30_000 });
+    await queryDns({ server: "127.0.0.1", port: dns.port, text: "A a.test" });
+    assert.match(await dns.jobs.waitForError("DNS forwarding"), /forwards them back/);
   });
 
   it("spreads queries over the recursors with the random strategy", async () => {

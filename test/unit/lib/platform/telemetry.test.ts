@@ -14,6 +14,7 @@ import {
 } from "../../../../src/lib/platform/telemetry/exporter.ts";
 import { packDatagrams } from "../../../../src/lib/platform/telemetry/statsd.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import { ImmediateJobSupervisor } from "../../../support/job-failures.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { until } from "../../../support/until.ts";
 
@@ -29,7 +30,8 @@ function createExportedMetrics(
   scope: Scope,
   targets: Partial<TelemetryTargets>,
   network?: Network,
-): { readonly metrics: MetricsRegistry; readonly turn: () => void } {
+) {
+  const jobs = new ImmediateJobSupervisor();
   const clock = new ManualClock();
   const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
   const metrics = new MetricsRegistry({ clock, prefix: "consul", hostName: "vm" });
@@ -44,12 +46,14 @@ function createExportedMetrics(
         clock,
         logger,
         metrics,
+        jobs,
       }),
     ),
   );
   let now = 0;
   return {
     metrics,
+    jobs,
     turn: () => {
       now += 100;
       clock.advanceTo(now);
@@ -191,6 +195,30 @@ describe("statsite exporter", () => {
 
     await waitForText("consul.rpc.request:5.000000|c\n");
   });
+});
+
+describe("a failing export", () => {
+  for (const [name, targets] of [
+    ["StatsD export", { statsdAddress: "127.0.0.1:1" }],
+    ["DogStatsD export", { dogstatsdAddress: "127.0.0.1:1" }],
+    ["statsite export", { statsiteAddress: "127.0.0.1:1" }],
+  ] as const)
+    it(`is reported as the job "${name}" until it works again`, async () => {
+      await using scope = new Scope();
+      let isDown = true;
+      const socket = { send() {}, write() {}, end() {}, async [Symbol.asyncDispose]() {} };
+      const open = async () => (isDown ? Promise.reject(new Error("no route")) : socket);
+      const network = { resolve: async () => ["127.0.0.1"], bindDatagrams: open, connect: open };
+      const { jobs, turn } = createExportedMetrics(scope, targets, network as unknown as Network);
+      const listAfterFlush = () => {
+        turn();
+        return jobs.listOverdue();
+      };
+      await until("the export fails", () => listAfterFlush().length > 0);
+      assert.equal(await jobs.waitForError(name), "no route");
+      isDown = false;
+      await until("the export works", () => listAfterFlush().length === 0);
+    });
 });
 
 describe("MetricFilter", () => {

@@ -18,12 +18,7 @@ import { formatGossipAddress } from "./ip.ts";
 import type { PushPullManager } from "./join.ts";
 import { toPoolMember } from "./members.ts";
 import type { QueryManager } from "./queries.ts";
-import type {
-  GossipUserEvent,
-  IncomingGossipQuery,
-  MemberEvent,
-  SuspectedMemberInfo,
-} from "./types.ts";
+import type { GossipUserEvent, MemberEvent, SuspectedMemberInfo } from "./types.ts";
 import { WireError } from "./wire/error.ts";
 import { encodeMessage } from "./wire/memberlist.ts";
 import { decodeSerfMessage, encodeSerfMessage } from "./wire/serf.ts";
@@ -46,7 +41,6 @@ export interface GossipPoolComponents {
 export class GossipEffectExecutor implements GossipDriverHooks {
   readonly members: EventFeed<MemberEvent>;
   readonly events: EventFeed<GossipUserEvent>;
-  readonly incomingQueries: EventFeed<IncomingGossipQuery>;
   readonly suspicions: EventFeed<Omit<SuspectedMemberInfo, "sinceMs">>;
   /** Callbacks to invoke when each stage of a graceful leave completes. */
   readonly waiting = new Map<"left" | "leave-told", () => void>();
@@ -76,14 +70,12 @@ export class GossipEffectExecutor implements GossipDriverHooks {
     const lost = (): void => deps.metrics.lostItems.add(1);
     this.members = new EventFeed(lost);
     this.events = new EventFeed(lost);
-    this.incomingQueries = new EventFeed(lost);
     this.suspicions = new EventFeed(lost);
   }
 
   close(): void {
     this.#udpJob[Symbol.dispose]();
-    for (const feed of [this.members, this.events, this.incomingQueries, this.suspicions])
-      feed.close();
+    for (const feed of [this.members, this.events, this.suspicions]) feed.close();
     for (const wake of this.waiting.values()) wake();
     // A probe that was interrupted is no evidence of a failure.
     for (const resolve of this.probes.values()) resolve(true);
@@ -288,16 +280,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
   #handleQuery({ query, deadlineMs }: SerfEffect & { kind: "asked" }): void {
     const { metrics, keyring, log } = this.#deps;
     metrics.queries.add(1);
-    if (!query.name.startsWith(INTERNAL_QUERY_PREFIX)) {
-      const respond = (payload: Uint8Array): void =>
-        this.#getInternals().queries.respond(query, deadlineMs, payload);
-      return this.incomingQueries.push({
-        name: query.name,
-        payload: query.payload ?? NO_BYTES,
-        from: query.sourceNode,
-        respond,
-      });
-    }
+    if (!query.name.startsWith(INTERNAL_QUERY_PREFIX)) return;
     const deps = {
       name: this.#deps.settings.name,
       keyring,

@@ -47,13 +47,13 @@ export class PushPullManager {
    * Joins the pool by contacting every address. The join succeeds if at least one address responds.
    * Failures are returned in the result, so the promise never rejects.
    */
-  async join(addresses: readonly string[], ignoreOld: boolean): Promise<JoinResult> {
+  async join(addresses: readonly string[]): Promise<JoinResult> {
     const errors: JoinFailure[] = [];
     let joined = 0;
     const joinOne = async (address: string): Promise<void> => {
       try {
         for (const target of await this.#targets(address)) {
-          await this.exchange(target, { join: true, ignoreOld }).then(
+          await this.exchange(target, { join: true, ignoreOld: true }).then(
             () => void joined++,
             (error: unknown) =>
               void errors.push({

@@ -75,8 +75,8 @@ export class KeyManager implements KeyringOperations {
     const responses = new Map<string, KeyResponse>();
     for (let attempt = 0; attempt < MAX_KEY_QUERY_ATTEMPTS; attempt++) {
       using run = this.#queries.send(query);
-      for await (const { from, ack, payload } of run) {
-        if (!ack) responses.set(from, decodeKeyResponse(payload));
+      for await (const { from, payload } of run) {
+        responses.set(from, decodeKeyResponse(payload));
         if (responses.size >= nodes) return responses;
       }
     }

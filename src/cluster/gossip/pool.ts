@@ -27,13 +27,10 @@ import type { StreamReply } from "./streams.ts";
 import type {
   GossipService,
   GossipUserEvent,
-  IncomingGossipQuery,
   JoinResult,
   KeyringOperations,
   MemberEvent,
   PoolMember,
-  QueryOptions,
-  RunningQuery,
   SuspectedMemberInfo,
 } from "./types.ts";
 import { WireError } from "./wire/error.ts";
@@ -195,11 +192,8 @@ export class GossipPool implements GossipService {
       .map(({ name, sinceMs, accusers }) => ({ name, sinceMs, accusers }));
   }
 
-  async join(
-    addresses: readonly string[],
-    options: { readonly ignoreOld?: boolean } = {},
-  ): Promise<JoinResult> {
-    const result = await this.#pushPulls.join(addresses, options.ignoreOld ?? true);
+  async join(addresses: readonly string[]): Promise<JoinResult> {
+    const result = await this.#pushPulls.join(addresses);
     for (const { address, message } of result.errors)
       this.#deps.rateLog.warn("join", "Cannot join", { address, error: message });
     if (result.joined === 0) return result;
@@ -261,11 +255,7 @@ export class GossipPool implements GossipService {
     this.#engine.step({ kind: "update-meta", meta });
   }
 
-  fireEvent(
-    name: string,
-    payload: Uint8Array,
-    options: { readonly coalesce?: boolean } = {},
-  ): void {
+  fireEvent(name: string, payload: Uint8Array): void {
     const bytes = Buffer.byteLength(name) + payload.length;
     const maxBytes = DEFAULT_MAX_EVENT_BYTES;
     const message = {
@@ -273,17 +263,13 @@ export class GossipPool implements GossipService {
       ltime: this.#engine.serf.clocks.event,
       name,
       payload,
-      coalesce: options.coalesce ?? false,
+      coalesce: false,
     } as const;
     if (bytes > maxBytes || encodeSerfMessage(message).length > maxBytes)
       throw new BadRequestError(
         `Cannot fire event "${name}": it has ${bytes} bytes, at most ${maxBytes} are allowed, packing included`,
       );
     this.#engine.serfStep({ ...message, kind: "fire" });
-  }
-
-  query(options: QueryOptions): RunningQuery {
-    return this.#queries.send(options);
   }
 
   coordinate(name: string = this.name): Coordinate | undefined {
@@ -304,10 +290,6 @@ export class GossipPool implements GossipService {
 
   onJoined(listener: () => void): Disposable {
     return this.#joins.add(listener);
-  }
-
-  onQuery(listener: (query: IncomingGossipQuery) => void | Promise<void>): Disposable {
-    return this.#effects.incomingQueries.listen(listener);
   }
 
   stats(): Readonly<Record<string, string>> {
@@ -394,8 +376,8 @@ export class GossipPool implements GossipService {
         ...common,
         reconnectTimeoutMs: settings.reconnectTimeoutMs ?? 72 * HOUR_MS,
         getReconnectTimeoutMs: getAdvertisedReconnectTimeoutMs,
-        tombstoneTimeoutMs: settings.tombstoneTimeoutMs ?? 24 * HOUR_MS,
-        reconnectIntervalMs: settings.reconnectIntervalMs ?? RECONNECT_INTERVAL_MS,
+        tombstoneTimeoutMs: 24 * HOUR_MS,
+        reconnectIntervalMs: RECONNECT_INTERVAL_MS,
         retransmitMult: timing.retransmitMult,
         gossipIntervalMs: timing.gossipIntervalMs,
         wrap: (message) => encodeMessage({ kind: "user", payload: encodeSerfMessage(message) }),
@@ -410,16 +392,15 @@ export class GossipPool implements GossipService {
   }
 
   #buildRejoinDeps(): Parameters<typeof rejoinGossipPool>[1] {
-    const { log, platform, settings } = this.#deps;
+    const { log, platform } = this.#deps;
     const { clock, random } = platform;
-    const retryIntervalMs = settings.reconnectIntervalMs ?? RECONNECT_INTERVAL_MS;
     return {
       self: this.name,
       pushPulls: this.#pushPulls,
       clock,
       random,
       log,
-      retryIntervalMs,
+      retryIntervalMs: RECONNECT_INTERVAL_MS,
       isAlone: () => this.#engine.gossip.aliveCount < 2,
     };
   }

@@ -3,8 +3,8 @@ import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { computeDefaultQueryTimeoutMs, type SerfQueryMessage } from "./core/index.ts";
 import type { GossipDriver } from "./driver.ts";
 import { QUERY_BYTES_MAX, QUERY_RESPONSE_MAX_BYTES } from "./limits.ts";
-import type { GossipQueryResponse, QueryOptions, RunningQuery } from "./types.ts";
-import { encodeQueryFilter, encodeSerfMessage } from "./wire/serf.ts";
+import type { GossipQueryResponse, QueryOptions } from "./types.ts";
+import { encodeSerfMessage } from "./wire/serf.ts";
 
 /** Serf's maximum relay factor. */
 const RELAY_FACTOR_MAX = 5;
@@ -17,15 +17,13 @@ const MAX_RESPONSES_PER_QUERY = 16_384;
 const MAX_CONCURRENT_QUERIES = 1024;
 
 /** A single-use stream of a query's responses. Ends at the deadline or on disposal. */
-class QueryResponseStream implements RunningQuery {
-  readonly timeoutMs: number;
+class QueryResponseStream implements AsyncIterable<GossipQueryResponse>, Disposable {
   readonly #onDispose: () => void;
   readonly #waiting: GossipQueryResponse[] = [];
   #wake: (() => void) | undefined;
   #ended = false;
 
-  constructor(timeoutMs: number, onDispose: () => void) {
-    this.timeoutMs = timeoutMs;
+  constructor(onDispose: () => void) {
     this.#onDispose = onDispose;
   }
 
@@ -103,20 +101,14 @@ export class QueryManager {
       );
     const timeoutMs = Math.max(
       1,
-      options.timeoutMs ?? computeDefaultQueryTimeoutMs(this.#gossipIntervalMs, gossip.aliveCount),
+      computeDefaultQueryTimeoutMs(this.#gossipIntervalMs, gossip.aliveCount),
     );
     let id = this.#random.int(ID_LIMIT);
     while (this.#open.has(id)) id = this.#random.int(ID_LIMIT);
-    const filters =
-      options.filters === undefined || options.filters.length === 0
-        ? undefined
-        : options.filters.map(encodeQueryFilter);
     const request = {
       id,
       name: options.name,
       payload: options.payload,
-      filters,
-      wantAcks: options.wantAcks ?? false,
       relayFactor,
       timeoutMs,
     };
@@ -126,6 +118,7 @@ export class QueryManager {
       addr: new Uint8Array(4),
       port: 0xffff,
       sourceNode: this.#name,
+      filters: undefined,
       flags: 1,
       timeoutNs: BigInt(Math.round(timeoutMs)) * 1_000_000n,
       ...request,
@@ -134,7 +127,7 @@ export class QueryManager {
       throw new BadRequestError(
         `Cannot send query "${options.name}": it has ${bytes} bytes, at most ${QUERY_BYTES_MAX} are allowed`,
       );
-    const responses = new QueryResponseStream(timeoutMs, () => void this.#open.delete(id));
+    const responses = new QueryResponseStream(() => void this.#open.delete(id));
     this.#open.set(id, responses);
     this.#engine.serfStep({ kind: "ask", query: request });
     return responses;
@@ -143,12 +136,11 @@ export class QueryManager {
   handleResponse(response: {
     readonly id: number;
     readonly from: string;
-    readonly ack: boolean;
     readonly payload: Uint8Array | undefined;
   }): void {
     this.#open
       .get(response.id)
-      ?.push({ from: response.from, ack: response.ack, payload: response.payload ?? NO_BYTES });
+      ?.push({ from: response.from, payload: response.payload ?? NO_BYTES });
   }
 
   done(id: number): void {

@@ -40,7 +40,7 @@ export async function startGossip(
       keyring,
       metrics,
       log: rateLog,
-      compress: settings.compress ?? true,
+      compress: true,
       streamTimeoutMs: settings.timing.streamTimeoutMs,
       findSourceRefusal: settings.findSourceRefusal,
     },

@@ -1,5 +1,5 @@
 import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
-import type { GossipTiming, LamportTime, QueryFilter, SerfStatus } from "./core/index.ts";
+import type { GossipTiming, LamportTime, SerfStatus } from "./core/index.ts";
 
 /** The supported and current versions of a protocol. */
 export interface VersionRange {
@@ -36,18 +36,6 @@ export interface GossipUserEvent {
   readonly payload: Uint8Array;
   readonly ltime: LamportTime;
   readonly coalesce: boolean;
-}
-
-/** An incoming query, excluding Serf's internal ones. */
-export interface IncomingGossipQuery {
-  readonly name: string;
-  readonly payload: Uint8Array;
-  readonly from: string;
-  /**
-   * Sends the response. Call at most once. Throws an error with code `bad-request` if it is too
-   * large, or `timeout` after the deadline.
-   */
-  respond(payload: Uint8Array): void;
 }
 
 /** A node that a merge guard is asked to admit. */
@@ -104,8 +92,6 @@ export interface GossipSettings {
   readonly tags: ReadonlyMap<string, string>;
   readonly timing: GossipTiming;
   readonly encryption?: EncryptionSettings | undefined;
-  /** Compress streams, and datagrams if that makes them smaller. Defaults to true. */
-  readonly compress?: boolean;
   readonly guard?: MergeGuard | undefined;
   /** Returns why the messages from an IP address are dropped, or `undefined` to accept them. */
   readonly findSourceRefusal?: ((ip: string) => string | undefined) | undefined;
@@ -115,13 +101,6 @@ export interface GossipSettings {
   readonly rejoinAfterLeave?: boolean;
   /** How long until a failed member is reaped. Defaults to 72 h. */
   readonly reconnectTimeoutMs?: number;
-  /** How long until a departed member is reaped. Defaults to 24 h. */
-  readonly tombstoneTimeoutMs?: number;
-  /**
-   * Interval between attempts to reconnect to failed members. Defaults to 30 s. Attempts are ten
-   * times as frequent during the first five minutes after a member fails.
-   */
-  readonly reconnectIntervalMs?: number;
   /**
    * How long to wait after broadcasting a leave. Defaults to the estimated convergence time, at
    * most 3 s.
@@ -148,25 +127,13 @@ export interface JoinFailure {
 export interface QueryOptions {
   readonly name: string;
   readonly payload?: Uint8Array;
-  /** A node must match all filters. Without filters, all nodes match. */
-  readonly filters?: readonly QueryFilter[];
-  readonly wantAcks?: boolean;
   /** Number of other members that also relay each response, 0 to 5. */
   readonly relayFactor?: number;
-  /** Defaults to `computeDefaultQueryTimeoutMs`. */
-  readonly timeoutMs?: number;
 }
 
 export interface GossipQueryResponse {
   readonly from: string;
-  /** True for an acknowledgment rather than a response. */
-  readonly ack: boolean;
   readonly payload: Uint8Array;
-}
-
-/** A running query. Yields responses until its deadline or disposal. */
-export interface RunningQuery extends AsyncIterable<GossipQueryResponse>, Disposable {
-  readonly timeoutMs: number;
 }
 
 export interface KeyQueryResult {
@@ -249,10 +216,7 @@ export interface GossipService extends AsyncDisposable {
    * with an optional `name/` prefix. The join succeeds if at least one address responds. Never
    * rejects.
    */
-  join(
-    addresses: readonly string[],
-    options?: { readonly ignoreOld?: boolean },
-  ): Promise<JoinResult>;
+  join(addresses: readonly string[]): Promise<JoinResult>;
   /** Broadcasts a leave, waits for it to propagate, and stops. */
   leave(): Promise<void>;
   /**
@@ -280,9 +244,7 @@ export interface GossipService extends AsyncDisposable {
    * Broadcasts a user event. Throws an error with code `bad-request` if the name and payload are
    * too large.
    */
-  fireEvent(name: string, payload: Uint8Array, options?: { readonly coalesce?: boolean }): void;
-  /** Broadcasts a query. Throws an error with code `bad-request` if it is too large. */
-  query(options: QueryOptions): RunningQuery;
+  fireEvent(name: string, payload: Uint8Array): void;
   readonly keys: KeyringOperations;
   /** Returns a member's last known coordinate, or this node's if `name` is omitted. */
   coordinate(name?: string): Coordinate | undefined;
@@ -300,7 +262,6 @@ export interface GossipService extends AsyncDisposable {
   onEvent(listener: (event: GossipUserEvent) => void | Promise<void>): Disposable;
   /** Reports each successful `join`, which drops the user events that were still on their way. */
   onJoined(listener: () => void): Disposable;
-  onQuery(listener: (query: IncomingGossipQuery) => void | Promise<void>): Disposable;
   /** Returns statistics with Serf's key names, for `Stats.serf_lan` in `agent/self`. */
   stats(): Readonly<Record<string, string>>;
   /** True after leaving or disposal. */

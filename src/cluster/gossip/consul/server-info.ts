@@ -5,8 +5,6 @@ import { KVORUM_ROLE_TAG } from "./tags.ts";
 /** Server metadata parsed from gossip tags. */
 export interface ServerInfo {
   readonly name: string;
-  /** The server's name in the LAN pool, which has no `.datacenter` suffix. */
-  readonly shortName: string;
   readonly id: string;
   readonly datacenter: string;
   readonly segment: string;
@@ -18,15 +16,11 @@ export interface ServerInfo {
   readonly build: string;
   /** The Consul protocol version. */
   readonly version: number;
-  readonly raftVersion: number;
   readonly bootstrap: boolean;
   /** The value of `-bootstrap-expect`, or 0 if unset. */
   readonly expect: number;
-  readonly nonVoter: boolean;
-  readonly useTls: boolean;
   /** ACL mode: 0 disabled, 1 enabled, 2 legacy, 3 unknown. */
   readonly acls: number;
-  readonly featureFlags: ReadonlyMap<string, number>;
   readonly status: SerfStatus;
 }
 
@@ -48,12 +42,11 @@ export function parseServerTags(
     tags.has(tag) ? parseInteger(tags.get(tag)) : 0,
   );
   const [expect, raftVersion, wanJoinPort] = optional;
-  const featureFlags = parseFeatureFlags(tags);
   if (
     port === undefined ||
     version === undefined ||
     build === undefined ||
-    featureFlags === undefined
+    !hasValidFeatureTags(tags)
   )
     return undefined;
   if (
@@ -64,10 +57,8 @@ export function parseServerTags(
   )
     return undefined;
   const datacenter = tags.get("dc") ?? "";
-  const suffix = `.${datacenter}`;
   return {
     name: member.name,
-    shortName: member.name.endsWith(suffix) ? member.name.slice(0, -suffix.length) : member.name,
     id: tags.get("id") ?? "",
     datacenter,
     segment: tags.get("segment") ?? "",
@@ -76,13 +67,9 @@ export function parseServerTags(
     wanJoinPort: wanJoinPort === 0 ? undefined : wanJoinPort,
     build,
     version,
-    raftVersion,
     bootstrap: tags.has("bootstrap") || expect === 1,
     expect,
-    nonVoter: tags.has("nonvoter"),
-    useTls: tags.has("use_tls"),
     acls: parseInteger(tags.get("acls")) ?? ACLS_UNKNOWN,
-    featureFlags,
     status: member.status,
   };
 }
@@ -92,17 +79,10 @@ function parseInteger(text: string | undefined): number | undefined {
   return text !== undefined && /^[+-]?\d{1,15}$/.test(text) ? Number(text) : undefined;
 }
 
-function parseFeatureFlags(
-  tags: ReadonlyMap<string, string>,
-): ReadonlyMap<string, number> | undefined {
-  const found = new Map<string, number>();
-  for (const [tag, text] of tags) {
-    if (!tag.startsWith("ft_")) continue;
-    const value = parseInteger(text);
-    if (value === undefined) return undefined;
-    found.set(tag.slice("ft_".length), value);
-  }
-  return found;
+function hasValidFeatureTags(tags: ReadonlyMap<string, string>): boolean {
+  return [...tags].every(
+    ([tag, text]) => !tag.startsWith("ft_") || parseInteger(text) !== undefined,
+  );
 }
 
 /**

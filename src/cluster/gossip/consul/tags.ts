@@ -36,12 +36,8 @@ export interface AgentTags {
   readonly datacenter: string;
   /** UUID of the node. */
   readonly id: string;
-  /** Empty for the default segment. */
-  readonly segment?: string;
   /** ACL mode: 0 disabled (default), 1 enabled, 2 legacy, 3 unknown. */
   readonly acls?: 0 | 1 | 2 | 3;
-  /** Version and revision, e.g. `1.8.7:`. Defaults to the emulated Consul version. */
-  readonly build?: string;
 }
 
 export interface ServerTags extends AgentTags {
@@ -55,8 +51,6 @@ export interface ServerTags extends AgentTags {
    */
   readonly expect?: number;
   readonly bootstrap?: boolean;
-  readonly nonVoter?: boolean;
-  readonly useTls?: boolean;
 }
 
 /** The current, minimum and maximum Consul protocol versions. */
@@ -97,18 +91,13 @@ export function formatWanNodeName(node: string, datacenter: string): string {
   return `${node}.${datacenter}`;
 }
 
-function buildCommonTags({
-  datacenter,
-  id,
-  segment = "",
-  acls = 0,
-  build = `${CONSUL_VERSION}:`,
-}: AgentTags): Record<string, string> {
-  return { dc: datacenter, segment, id, ...PROTOCOL, build, acls: String(acls) };
+function buildCommonTags({ datacenter, id, acls = 0 }: AgentTags): Record<string, string> {
+  const build = `${CONSUL_VERSION}:`;
+  return { dc: datacenter, segment: "", id, ...PROTOCOL, build, acls: String(acls) };
 }
 
 function buildServerTags(server: ServerTags): Record<string, string> {
-  const { expect = 0, bootstrap = false, nonVoter = false, useTls = false } = server;
+  const { expect = 0, bootstrap = false } = server;
   return {
     role: "consul",
     ...buildCommonTags(server),
@@ -117,7 +106,5 @@ function buildServerTags(server: ServerTags): Record<string, string> {
     ft_fs: "1",
     ...(expect > 1 ? { expect: String(expect) } : {}),
     ...(bootstrap || expect === 1 ? { bootstrap: "1" } : {}),
-    ...(nonVoter ? { nonvoter: "1" } : {}),
-    ...(useTls ? { use_tls: "1" } : {}),
   };
 }

@@ -22,7 +22,6 @@ export function computeDefaultQueryTimeoutMs(gossipIntervalMs: number, alive: nu
 interface PendingQuery {
   readonly ltime: LamportTime;
   readonly deadlineMs: number;
-  readonly acked: Set<string>;
   readonly responded: Set<string>;
 }
 interface Context {
@@ -54,7 +53,7 @@ export class SerfQueryHandler {
 
   start(request: OutgoingQuery, nowMs: number): void {
     const { options, queue } = this.#context;
-    const { id, name, payload, filters, relayFactor } = request;
+    const { id, name, payload, relayFactor } = request;
     const query: SerfQueryMessage = {
       kind: "query",
       ltime: this.clock.increment(),
@@ -62,8 +61,8 @@ export class SerfQueryHandler {
       addr: options.address.ip,
       port: options.address.port,
       sourceNode: options.name,
-      filters,
-      flags: request.wantAcks ? FLAG_ACK : 0,
+      filters: undefined,
+      flags: 0,
       relayFactor,
       timeoutNs: BigInt(Math.round(request.timeoutMs)) * NANOS_PER_MS,
       name,
@@ -72,7 +71,6 @@ export class SerfQueryHandler {
     this.#pending.set(id, {
       ltime: query.ltime,
       deadlineMs: nowMs + request.timeoutMs,
-      acked: new Set(),
       responded: new Set(),
     });
     this.#handle(query, nowMs);
@@ -92,15 +90,12 @@ export class SerfQueryHandler {
   response(message: QueryResponse): void {
     const pending = this.#pending.get(message.id);
     if (pending === undefined || pending.ltime !== message.ltime) return;
-    const ack = (message.flags & RESPONSE_ACK) !== 0;
-    const senders = ack ? pending.acked : pending.responded;
-    if (senders.has(message.from)) return;
-    senders.add(message.from);
+    if ((message.flags & RESPONSE_ACK) !== 0 || pending.responded.has(message.from)) return;
+    pending.responded.add(message.from);
     this.#context.emit({
       kind: "answered",
       id: message.id,
       from: message.from,
-      ack,
       payload: message.payload,
     });
   }

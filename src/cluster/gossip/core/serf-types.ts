@@ -83,8 +83,6 @@ export interface OutgoingQuery {
   readonly id: number;
   readonly name: string;
   readonly payload: Uint8Array | undefined;
-  readonly filters: readonly Uint8Array[] | undefined;
-  readonly wantAcks: boolean;
   readonly relayFactor: number;
   readonly timeoutMs: number;
 }
@@ -112,7 +110,6 @@ export type SerfEffect =
       readonly kind: "answered";
       readonly id: number;
       readonly from: string;
-      readonly ack: boolean;
       readonly payload: Uint8Array | undefined;
     }
   | { readonly kind: "asking-done"; readonly id: number }

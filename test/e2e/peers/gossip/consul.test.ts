@@ -92,8 +92,8 @@ describe("interoperability with a real Consul LAN pool", () => {
     );
     const info = parseServerTags(us.gossip.member("server") ?? assert.fail());
     assert.deepEqual(
-      [info?.datacenter, info?.port, info?.build, info?.raftVersion, info?.bootstrap],
-      ["dc1", 8300, "1.8.7", 3, true],
+      [info?.datacenter, info?.port, info?.build, info?.bootstrap],
+      ["dc1", 8300, "1.8.7", true],
     );
     assert.equal(parseServerTags(us.gossip.member("agent") ?? assert.fail()), undefined);
     await until(
@@ -302,10 +302,7 @@ describe("interoperability with a real Consul WAN pool", () => {
       async () => (await server.statuses("wan")).get("ours.dc2") === 1,
     );
     const theirs = parseServerTags(us.gossip.member("theirs.dc1") ?? assert.fail());
-    assert.deepEqual(
-      [theirs?.shortName, theirs?.datacenter, theirs?.wanJoinPort],
-      ["theirs", "dc1", undefined],
-    );
+    assert.deepEqual([theirs?.datacenter, theirs?.wanJoinPort], ["dc1", undefined]);
     await until("Consul lists dc2", async () =>
       ((await server.get("/v1/catalog/datacenters")) as string[]).includes("dc2"),
     );

@@ -34,7 +34,6 @@ describe("interoperability with real Serf agents", () => {
       snapshotFile: join(directory, "us.snapshot"),
       tags: new Map([["role", "web"]]),
     });
-    us.gossip.onQuery((query) => query.respond(Buffer.from(`${query.name} from us`)));
     const serf = (name: string, at: number, ...args: string[]): Promise<SerfAgent> =>
       SerfAgent.start({
         name,
@@ -42,14 +41,7 @@ describe("interoperability with real Serf agents", () => {
         directory,
         args: [`-snapshot=${join(directory, name)}.snapshot`, ...args],
       });
-    one = await serf(
-      "one",
-      2,
-      `-join=${net}.1:8301`,
-      "-event-handler=query:ask=echo one says so",
-      "-tag",
-      "role=db",
-    );
+    one = await serf("one", 2, `-join=${net}.1:8301`, "-tag", "role=db");
     two = await serf("two", 3);
   });
 
@@ -113,9 +105,9 @@ describe("interoperability with real Serf agents", () => {
     assert.equal(us.events.filter(({ name }) => name === "deploy").length, 1);
   });
 
-  test("handles queries in both directions with name and tag filters", async () => {
+  test("acknowledges the queries whose filters match it", async () => {
     // Queries use UDP and have a deadline, so retry on slow machines.
-    const { Acks, Responses } = await until("Kvorum responds before the deadline", async () => {
+    const { Acks } = await until("Kvorum responds before the deadline", async () => {
       const printed = await one.command(
         "query",
         "-format=json",
@@ -125,27 +117,10 @@ describe("interoperability with real Serf agents", () => {
         "role=ca.*",
         "who",
       );
-      const result = JSON.parse(printed) as { Acks: string[]; Responses: Record<string, string> };
-      return result.Acks.length > 0 && Object.keys(result.Responses).length > 0 && result;
+      const result = JSON.parse(printed) as { Acks: string[] };
+      return result.Acks.length > 0 && result;
     });
     assert.deepEqual(Acks, ["us"]);
-    assert.deepEqual(Responses, { us: "who from us" });
-    const filters = [{ kind: "nodes", names: ["one"] } as const];
-    const responseCount = await until("Serf responds before the deadline", async () => {
-      const received = new Map<string, string>();
-      for await (const { from, ack, payload } of us.gossip.query({
-        name: "ask",
-        filters,
-        wantAcks: true,
-        relayFactor: 1,
-        timeoutMs: 4_000,
-      })) {
-        if (!ack) received.set(from, Buffer.from(payload).toString().trim());
-        if (received.size === 1) break;
-      }
-      return received.size > 0 && received;
-    });
-    assert.deepEqual([...responseCount], [["one", "one says so"]]);
     await until("all live nodes are reachable", async () =>
       /Successfully contacted all live nodes/.test(await one.command("reachability")),
     );

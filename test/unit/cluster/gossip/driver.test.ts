@@ -141,10 +141,7 @@ describe("a pool of Kvorum members", () => {
     const { gossip } = own;
     assert.throws(() => gossip.fireEvent("e", Buffer.alloc(512)), { code: "bad-request" });
     assert.throws(() => gossip.setTags(new Map([["k", "v".repeat(600)]])), { code: "bad-request" });
-    assert.throws(() => gossip.query({ name: "q", payload: Buffer.alloc(1100) }), {
-      code: "bad-request",
-    });
-    assert.throws(() => gossip.query({ name: "q", relayFactor: 6 }), { code: "bad-request" });
+    await assert.rejects(gossip.keys.list({ relayFactor: 6 }), { code: "bad-request" });
     await assert.rejects(startTestMember({ name: "own", bind: gossip.address }), {
       code: "unavailable",
     });

@@ -37,8 +37,8 @@ describe("Consul agent tags", () => {
     const tags = buildLanServerTags({ ...SERVER, wanJoinPort: 8302, expect: 3 });
     const info = parseServerTags({ name: "a", ip: "10.0.0.1", tags, status: "alive" });
     assert.deepEqual(
-      [info?.port, info?.wanJoinPort, info?.expect, info?.bootstrap, info?.featureFlags.get("fs")],
-      [8300, 8302, 3, false, 1],
+      [info?.port, info?.wanJoinPort, info?.expect, info?.bootstrap],
+      [8300, 8302, 3, false],
     );
     const wan = parseServerTags({
       name: formatWanNodeName("a", "dc1"),
@@ -46,7 +46,7 @@ describe("Consul agent tags", () => {
       tags: buildWanServerTags(SERVER),
       status: "alive",
     });
-    assert.deepEqual([wan?.shortName, wan?.wanJoinPort], ["a", undefined]);
+    assert.deepEqual([wan?.name, wan?.wanJoinPort], ["a.dc1", undefined]);
     for (const [tag, value] of [
       ["role", "node"],
       ["port", "x"],

@@ -105,26 +105,24 @@ describe("Serf queries", () => {
   });
 
   it("also ask their sender, and end once at their deadline", () => {
-    for (const wantAcks of [false, true]) {
-      const harness = new Harness();
-      harness.nowMs = 100;
-      const effects = harness.step({
-        kind: "ask",
-        query: { ...REQUEST, wantAcks, timeoutMs: 500 },
-      });
-      assert.equal(listKinds(effects), wantAcks ? "send,asked" : "asked");
-      assert.equal(effects.find((effect) => effect.kind === "asked")?.deadlineMs, 600);
-      assert.deepEqual([harness.core.dueMs, harness.core.queued.queries], [600, 1]);
-      assert.deepEqual(
-        [599, 600, 601].map((nowMs) => listKinds(harness.tick(nowMs))),
-        ["", "asking-done", ""],
-      );
-    }
+    const harness = new Harness();
+    harness.nowMs = 100;
+    const effects = harness.step({
+      kind: "ask",
+      query: { ...REQUEST, timeoutMs: 500 },
+    });
+    assert.equal(listKinds(effects), "asked");
+    assert.equal(effects.find((effect) => effect.kind === "asked")?.deadlineMs, 600);
+    assert.deepEqual([harness.core.dueMs, harness.core.queued.queries], [600, 1]);
+    assert.deepEqual(
+      [599, 600, 601].map((nowMs) => listKinds(harness.tick(nowMs))),
+      ["", "asking-done", ""],
+    );
   });
 
-  it("accept one ack and one response per member, with the right ID and time", () => {
+  it("accept one response per member, with the right ID and time", () => {
     const harness = new Harness();
-    harness.step({ kind: "ask", query: { ...REQUEST, wantAcks: true, timeoutMs: 500 } });
+    harness.step({ kind: "ask", query: { ...REQUEST, timeoutMs: 500 } });
     const response = {
       kind: "response",
       ltime: 1n,
@@ -133,12 +131,10 @@ describe("Serf queries", () => {
       flags: 0,
       payload: IP,
     } as const;
-    const acks = [{ id: 2 }, { ltime: 2n }, { flags: 1 }, {}, {}].map(
-      (fields) =>
-        harness.receive({ ...response, ...fields }).find((effect) => effect.kind === "answered")
-          ?.ack,
+    const effects = [{ id: 2 }, { ltime: 2n }, { flags: 1 }, {}, {}].map((fields) =>
+      listKinds(harness.receive({ ...response, ...fields })),
     );
-    assert.deepEqual(acks, [undefined, undefined, true, false, undefined]);
+    assert.deepEqual(effects, ["", "", "", "answered", ""]);
   });
 
   it("have their responses relayed only if those fit in a datagram", () => {

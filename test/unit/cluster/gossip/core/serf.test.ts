@@ -242,15 +242,13 @@ describe("SerfCore: events and queries", () => {
       id: 7,
       name: "load",
       payload: undefined,
-      filters: undefined,
-      wantAcks: true,
       relayFactor: 0,
       timeoutMs: 3_200,
     };
     const own = harness.core.step({ kind: "ask", query: request }, 0);
     assert.deepEqual(
       own.map(({ kind }) => kind),
-      ["send", "asked"],
+      ["asked"],
     );
     const response = {
       kind: "response",
@@ -262,7 +260,7 @@ describe("SerfCore: events and queries", () => {
     } as const;
     assert.equal(harness.receive(response).length, 1);
     assert.equal(harness.receive(response).length, 0);
-    assert.equal(harness.receive({ ...response, flags: 1 }).length, 1);
+    assert.equal(harness.receive({ ...response, flags: 1, from: "b" }).length, 0);
     assert.equal(harness.receive({ ...response, ltime: 2n, from: "b" }).length, 0);
     assert.deepEqual(harness.core.step({ kind: "tick" }, 3_200), [{ kind: "asking-done", id: 7 }]);
   });

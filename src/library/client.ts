@@ -247,10 +247,10 @@ export class Client extends HttpClient {
   }
 
   /**
-   * Reads the settings that `kv apply` wrote to a folder, or with `document` to one key. Validates
-   * them with a function or a Standard Schema, and always has the last valid ones.
+   * Reads the settings that `kv apply -document` wrote to a key, which must exist. Validates them
+   * with a function or a Standard Schema, and always has the last valid ones.
    *
-   * Example: `await client.mirrorSettings("shop/settings", schema, { document: true });`
+   * Example: `await client.mirrorSettings("shop/settings", schema);`
    */
   mirrorSettings<T>(
     prefix: string,

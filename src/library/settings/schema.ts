@@ -2,7 +2,7 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 
 /**
  * A parsed document, or the keys of a folder as nested objects. The value of such a key is text,
- * unless it is a list or not UTF-8.
+ * or a `Buffer` if it is not UTF-8.
  */
 export type SettingsDocument = Record<string, unknown>;
 
@@ -28,7 +28,7 @@ export type SettingsSchema<T> =
   // Some libraries' schemas are also functions, with another result.
   | (((document: SettingsDocument) => T | Promise<T>) & { readonly "~standard"?: undefined });
 
-export interface Issue {
+interface Issue {
   /** The names that lead to the invalid value, joined by slashes. Empty for the whole document. */
   readonly path: string;
   readonly message: string;
@@ -40,6 +40,11 @@ export type Validation<T> =
 
 export function isSettingsSchema(schema: unknown): boolean {
   return typeof schema === "function" || "~standard" in Object(schema);
+}
+
+/** Returns an issue of the settings as a whole. */
+export function rejectSettings(message: string): Validation<never> {
+  return { issues: [{ path: "", message }] };
 }
 
 /** Runs a schema. An error that it throws becomes an issue of the whole document. */

@@ -8,15 +8,18 @@ import { type Mirror, type MirrorOptions, openMirrorCache, startMirror } from ".
 import type { MirrorCache, MirrorCopy } from "../mirror-cache.ts";
 import { createErrorReporter } from "../watch.ts";
 import { createDocumentLayout } from "./document.ts";
-import { createFlatLayout } from "./flat-keys.ts";
+import { createFolderLayout, refuseDocument } from "./folder.ts";
 import type { SettingsLayout } from "./layout.ts";
 import { isSettingsSchema, type SettingsSchema } from "./schema.ts";
 
 export interface SettingsOptions<T>
   extends Pick<MirrorOptions, "datacenter" | "stale" | "stream" | "signal"> {
-  /** Reads the one key that `kv apply -document` wrote, instead of a folder. */
+  /**
+   * Defaults to true, which reads the one key that `kv apply -document` wrote. False reads the keys
+   * of a folder, and gives each value to the schema as text.
+   */
   readonly document?: boolean | undefined;
-  /** The value of `-lists` with which a folder was applied. Defaults to `json`. */
+  /** The value of `-lists` with which a folder was applied. By default, a list is text. */
   readonly lists?: ListStyle | undefined;
   /** Saves the last valid settings, for a start while the stored ones are unreadable or invalid. */
   readonly cacheFile?: string | undefined;
@@ -45,11 +48,20 @@ export async function mirrorSettings<T>(
     throw new BadRequestError("The schema of settings must be a function or a Standard Schema");
   if (!LIST_STYLES.includes(options.lists ?? "json"))
     throw new BadRequestError(`lists must be json, numbered or brackets, not "${options.lists}"`);
-  const layout = options.document
+  const { document = true, lists } = options;
+  if (typeof document !== "boolean") throw new BadRequestError("document must be true or false");
+  if (document && lists !== undefined)
+    throw new BadRequestError('lists applies only to a folder, so it needs "document: false"');
+  const layout = document
     ? createDocumentLayout(prefix)
-    : createFlatLayout(prefix, options.lists ?? "json");
+    : createFolderLayout(prefix, lists ?? "json");
   const settings = new ValidatedMirror(layout, schema, options);
-  await settings.connect(client);
+  try {
+    await settings.connect(client);
+  } catch (error) {
+    await settings[Symbol.asyncDispose]();
+    throw error;
+  }
   return settings;
 }
 
@@ -82,7 +94,7 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
   }
 
   async connect(client: Client): Promise<void> {
-    const { lists: _lists, document: _document, ...options } = this.#options;
+    const { lists: _lists, document = true, ...options } = this.#options;
     const cache = openMirrorCache(client, this.#layout.prefix, options);
     const saved = await cache?.load();
     if (saved !== undefined) await this.#accept(saved);
@@ -91,17 +103,17 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
     const onError = (error: KvorumError): void => this.#report?.(error);
     const mirrorOptions = { ...options, onChange: refresh, onReset: refresh, onError };
     this.#mirror = await startMirror(client, this.#layout.prefix, mirrorOptions, {
-      saved,
+      saved: this.#valid === undefined ? undefined : saved,
       getRequiredKeys: () => [...this.#layout.requiredKeys, ...(this.#valid?.stored.keys() ?? [])],
       isOutage: (error) => isTransient(error) || isRefusal(error),
     });
-    // The empty copy of a denied start could pass as the schema's defaults.
-    if (this.#mirror.error === undefined) await this.#refresh();
-    const { error } = this;
-    if (this.#valid === undefined) {
-      await this[Symbol.asyncDispose]();
-      throw error;
+    // A denied start has an empty copy, which says nothing about the stored settings.
+    if (this.#mirror.error === undefined) {
+      if (!document) await refuseDocument(client, this.#layout.prefix, options);
+      await this.#refresh();
     }
+    const { error } = this;
+    if (this.#valid === undefined) throw error;
     this.#report = createErrorReporter(this.#layout.prefix, options.onError);
     if (error !== undefined) this.#report(error);
   }
@@ -143,7 +155,7 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
         return;
       }
       this.#valid = { stored, value: result.value };
-      this.#cache?.saveSoon(() => copy);
+      this.#cache?.saveSoon(() => ({ ...copy, entries }));
     }
     this.#invalid = undefined;
   }

@@ -57,7 +57,8 @@ describe("the library's objects", () => {
     await using register = await client.register({ Name: "web" });
     await using resolve = await client.resolve("web");
     await using mirror = await client.mirror("key");
-    await using mirrorSettings = await client.mirrorSettings("app/", (document) => document);
+    await client.kv.put("app", "{}");
+    await using mirrorSettings = await client.mirrorSettings("app", (document) => document);
     await using tryLock = await client.tryLock("tried");
     // The compiler reports a member that is missing here.
     const results: Record<keyof library.Client & string, unknown> = {

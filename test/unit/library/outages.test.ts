@@ -167,7 +167,7 @@ describe("the library under adverse conditions [slow]", () => {
       for (const key of ["host", "rate", "secret"]) await admin.kv.put(`${name}/${key}`, "1");
       const reader = await createToken(name, rules);
       using client = agent.client({ token: reader.secret });
-      const options = { stream, cacheFile: join(directory, name), onError: () => undefined };
+      const options = { stream, document: false, cacheFile: join(directory, name), onError() {} };
       const start = () => client.mirrorSettings(name, (all) => Object.keys(all).join(), options);
       {
         await using settings = await start();
@@ -299,7 +299,7 @@ describe("the library under adverse conditions [slow]", () => {
     const options = { cacheFile: join(directory, "refused"), onError: () => undefined };
     const start = (reader: Client) => reader.mirrorSettings("refused", ({ a }) => a, options);
     await assert.rejects(start(client), { status: 403 });
-    await admin.kv.put("refused/a", "1");
+    await admin.kv.put("refused", '{"a": "1"}');
     await (await start(admin))[Symbol.asyncDispose]();
     await using settings = await start(client);
     assert.equal(settings.value, "1");

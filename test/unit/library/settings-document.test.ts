@@ -92,9 +92,7 @@ describe("settings in one document [slow]", () => {
         throw new Error(`seed ${seed}: ${text}`, { cause });
       });
       for (const schema of [z.unknown(), z.record(z.string(), pick(random, MEMBER_SCHEMAS))]) {
-        await using settings = await client.mirrorSettings<unknown>("random", schema, {
-          document: true,
-        });
+        await using settings = await client.mirrorSettings<unknown>("random", schema);
         const expected = schema.parse(parsed);
         assert.deepEqual(settings.value, expected, `seed ${seed}: ${text}`);
         assert.equal(JSON.stringify(settings.value), JSON.stringify(expected), `seed ${seed}`);
@@ -112,7 +110,7 @@ describe("settings in one document [slow]", () => {
     it(`read ${JSON.stringify(yaml)} as a YAML parser does`, async () => {
       await apply("forms", yaml);
       using client = connect();
-      await using settings = await client.mirrorSettings("forms", (all) => all, { document: true });
+      await using settings = await client.mirrorSettings("forms", (all) => all);
       assert.deepEqual(settings.value, parse(yaml, { merge: true }));
     });
 
@@ -154,7 +152,9 @@ describe("settings in one document [slow]", () => {
     ])
       assert.equal((await run(`apply -yes ${line} -`, "a: 1")).code, 1, line);
     using client = connect();
-    await assert.rejects(client.mirrorSettings("a/", String, { document: true }), /one key/);
+    await assert.rejects(client.mirrorSettings("a/", String), /one key.*"document: false"/);
+    await assert.rejects(client.mirrorSettings("a", String, { lists: "json" }), /document: false/);
+    await assert.rejects(client.mirrorSettings("a", String, { document: 0 as never }), /or false/);
   });
 
   it("show their difference by path, and hide its values in a check", async () => {
@@ -190,10 +190,10 @@ describe("settings in one document [slow]", () => {
     using client = connect();
     const values: unknown[] = [];
     const options = {
-      document: true,
       onChange: (value: unknown) => values.push(value),
       onError() {},
     };
+    await apply("live", "a: 0");
     await using settings = await client.mirrorSettings("live", (all) => all, options);
     await apply("live", "a: 1");
     await until("the document arrives", () => values.length > 0);
@@ -205,21 +205,13 @@ describe("settings in one document [slow]", () => {
     assert.deepEqual(values, [{ a: 1 }, { a: 9007199254740993n }]);
   });
 
-  it("reject a start with a missing key, flat keys or a hidden key", async () => {
-    using client = connect();
-    const options = { document: true };
-    await assert.rejects(
-      client.mirrorSettings("none", z.object({ a: z.int() }), options),
-      /no such key/,
-    );
-    await client.kv.put("flat/a", "1");
-    await assert.rejects(client.mirrorSettings("flat", z.unknown(), options), /apply -document/);
+  it("need a token that may read the key", async () => {
     await apply("acl/app", "a: 1");
     const start = async (Name: string, Rules: string) => {
       await json("PUT acl/policy", { Name, Rules });
       const { SecretID } = await json("PUT acl/token", { Policies: [{ Name }] });
       using reader = agent.client({ token: SecretID });
-      await using settings = await reader.mirrorSettings("acl/app", z.unknown(), options);
+      await using settings = await reader.mirrorSettings("acl/app", z.unknown());
       return settings.value;
     };
     assert.deepEqual(await start("exact", 'key "acl/app" { policy = "read" }'), { a: 1 });

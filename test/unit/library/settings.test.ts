@@ -1,123 +1,197 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it } from "node:test";
+import { describe, it, type TestContext } from "node:test";
 import { z } from "zod";
+import { Client } from "../../../src/index.ts";
+import { findClosedPort } from "../../support/listening.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { agent, kvorum, ROOT, useAclAgent } from "../api/consul/acl-agent.ts";
 
-const LIMIT = z.object({ limit: z.number().max(100).default(1) });
+const LIMIT = z.object({ limit: z.coerce.number().max(100).default(1) });
+const FOLDER = { document: false };
 const connect = () => agent.client({ token: ROOT });
+
+/** Both forms of settings. `encode` returns the key and the value that store a limit. */
+const FORMS = [
+  {
+    form: "document",
+    options: {},
+    encode: (name: string, limit: number) => [name, JSON.stringify({ limit })] as const,
+    missing: /no such key/,
+    wayOut: /is a folder\. Pass "document: false"/,
+  },
+  {
+    form: "folder",
+    options: FOLDER,
+    encode: (name: string, limit: number) => [`${name}/limit`, String(limit)] as const,
+    missing: /the folder has no keys/,
+    wayOut: /is a document\. Omit "document: false"/,
+  },
+];
+
+function createCachePath(t: TestContext): string {
+  const directory = createTempDirectory("settings");
+  t.after(() => removeDirectory(directory));
+  return join(directory, "copy");
+}
 
 describe("typed settings [slow]", () => {
   useAclAgent();
 
+  for (const { form, options, encode, missing, wayOut } of FORMS) {
+    it(`reject a start without the ${form}, although the schema has defaults`, async () => {
+      using client = connect();
+      const start = client.mirrorSettings("misspelled", LIMIT, options);
+      await assert.rejects(start, { code: "config", message: missing });
+    });
+
+    it(`outlast the deletion of the ${form}, also across a restart`, async (t) => {
+      const name = `deleted-${form}`;
+      const cacheFile = createCachePath(t);
+      using client = connect();
+      await client.kv.put(...encode(name, 2));
+      await client.kv.put(`${name}-neighbor`, "x");
+      const errors: string[] = [];
+      const onError = ({ message }: Error) => errors.push(message);
+      const start = () => client.mirrorSettings(name, LIMIT, { ...options, cacheFile, onError });
+      {
+        await using settings = await start();
+        await client.kv.delete(encode(name, 2)[0]);
+        await until("the deletion arrives", () => errors.length > 0 || settings.value.limit !== 2);
+        assert.equal(settings.value.limit, 2);
+        assert.match(String(settings.error), missing);
+      }
+      assert.doesNotMatch(readFileSync(cacheFile, "utf8"), /neighbor/);
+      await using restarted = await start();
+      assert.equal(restarted.value.limit, 2);
+      assert.equal(errors.filter((message) => missing.test(message)).length, 2);
+      await client.kv.put(...encode(name, 3));
+      await until("the settings return", () => restarted.value.limit === 3);
+      assert.equal(restarted.error, undefined);
+    });
+
+    it(`do not start from the empty copy that 0.8.0 saved of a deleted ${form}`, async (t) => {
+      const cacheFile = createCachePath(t);
+      const prefix = form === "folder" ? "emptied/" : "emptied";
+      const header = { format: "kvorum-mirror-1", prefix, datacenter: "", index: "9", count: 0 };
+      writeFileSync(cacheFile, `${JSON.stringify(header)}\n`);
+      const start = (client: Client) =>
+        client.mirrorSettings("emptied", LIMIT, { ...options, cacheFile });
+      using client = connect();
+      await assert.rejects(start(client), missing);
+      using offline = new Client({ address: `127.0.0.1:${await findClosedPort()}` });
+      await assert.rejects(start(offline), { name: "TransportError" });
+    });
+
+    it(`refuse the other form, instead of a ${form} or beside it`, async () => {
+      const name = `other-${form}`;
+      using client = connect();
+      for (const other of FORMS)
+        if (other.form !== form) await client.kv.put(...other.encode(name, 2));
+      const start = () => client.mirrorSettings(name, LIMIT, options);
+      await assert.rejects(start(), { code: "config", message: wayOut });
+      await client.kv.put(...encode(name, 3));
+      await assert.rejects(start(), { code: "config", message: /delete (one of|that key)/i });
+    });
+
+    it(`ignore locks and markers that share the name of a ${form}`, async () => {
+      const name = `locked-${form}`;
+      using client = connect();
+      await client.kv.put(...encode(name, 2));
+      await client.kv.put(`${name}/`, "");
+      const lockKey = form === "folder" ? name : `${name}/.lock`;
+      await using _lock = await client.elect(lockKey, { value: "host-a" });
+      await using settings = await client.mirrorSettings(name, LIMIT, options);
+      assert.deepEqual(settings.value, { limit: 2 });
+    });
+  }
+
   for (const lists of ["json", "numbered", "brackets"] as const)
-    it(`equal the applied document, with ${lists} lists`, async () => {
-      const document = {
-        db: { port: 5432, password: "12345", tls: false, pool: null },
-        hosts: [{ name: "1", weight: 0.5 }],
-        pattern: "[1]",
-      };
-      const schema = z.strictObject({
-        db: z.strictObject({
-          port: z.int(),
-          password: z.string(),
-          tls: z.boolean(),
-          pool: z.int().nullable(),
-        }),
-        hosts: z.array(z.object({ name: z.string(), weight: z.number() })),
-        pattern: z.string(),
-      });
+    it(`nest the keys of a folder, with ${lists} lists`, async () => {
+      const hosts = [{ name: "1", weight: 0.5 }];
+      const document = { db: { port: 5432, tls: false }, hosts };
       await kvorum(`kv apply -yes -lists=${lists} ${lists} -`, JSON.stringify(document));
       using client = connect();
       for (const key of ["/", "/db/", "-other"]) await client.kv.put(lists + key, "");
       await using _lock = await client.lock(`${lists}/.lock`);
-      await using settings = await client.mirrorSettings(`/${lists}`, schema, { lists });
+      const schema = z.looseObject({
+        db: z.strictObject({ port: z.coerce.number(), tls: z.stringbool() }),
+      });
+      await using settings = await client.mirrorSettings(`/${lists}`, schema, { ...FOLDER, lists });
       // @ts-expect-error The inferred type is a number.
       settings.value.db.port satisfies string;
-      assert.deepEqual(settings.value, document);
+      assert.deepEqual(settings.value, {
+        db: document.db,
+        hosts: lists === "json" ? JSON.stringify(hosts) : [{ name: "1", weight: "0.5" }],
+      });
     });
 
-  it("reach a function as text, lists and bytes", async () => {
-    await kvorum("kv apply -yes text -", "a: 1.10\nb: [x, 1]\nc: !!binary /w==\n__proto__/d: e");
-    await using settings = await connect().mirrorSettings("text/", (all) => Object.entries(all));
-    assert.deepEqual(settings.value.sort(), [
-      ["__proto__", { d: "e" }],
-      ["a", "1.10"],
-      ["b", ["x", 1]],
-      ["c", Buffer.of(255)],
-    ]);
+  it("give every value of a folder to any schema as text, or as bytes", async () => {
+    const texts = ["8080", "1.10", "true", "null", "~", "", "[1]", '{"a":1}', '"a"', " 1\n"];
+    const entries = [
+      ...Object.entries(texts),
+      ["__proto__", "a"],
+      ["bytes", Buffer.of(255)],
+    ] as const;
+    using client = connect();
+    for (const [name, value] of entries) await client.kv.put(`text/${name}`, value);
+    for (const schema of [z.unknown(), (all: unknown) => all]) {
+      await using settings = await client.mirrorSettings<unknown>("text/", schema, FOLDER);
+      assert.deepEqual(settings.value, Object.fromEntries(entries));
+    }
+    const number = z.object({ 0: z.number() });
+    await assert.rejects(client.mirrorSettings("text/", number, FOLDER), /received string/);
   });
 
-  const SPELLINGS: readonly (readonly [string, z.ZodType, unknown])[] = [
-    ["[1234567890123456789]", z.array(z.coerce.bigint()), [1234567890123456789n]],
-    ["[1.10, 'a\"1.0']", z.array(z.coerce.string()), ["1.10", 'a"1.0']],
-    ["[1.10, 1e21, .5, ~]", z.array(z.number().nullable()), [1.1, 1e21, 0.5, null]],
-    ["[{pin: 1234}]", z.array(z.object({ pin: z.string() })), [{ pin: "1234" }]],
-    ["[null, 'null']", z.array(z.string().nullable()), [null, "null"]],
-    ["null", z.string().nullable(), null],
-    ["'null'", z.string(), "null"],
-    ["~", z.number().nullable(), null],
-    ["", z.number().nullable(), null],
-    ["''", z.string().nullable(), ""],
-    [".5", z.number(), 0.5],
-    ["0x1F", z.number(), 31],
-    ["false", z.union([z.boolean(), z.string()]), false],
-    ["false", z.coerce.boolean(), false],
-    ["50", z.number().catch(5), 50],
-    ["true", z.stringbool().catch(false), true],
-    ["0", z.stringbool().catch(true), false],
-    ["8080", z.string().catch("none"), "8080"],
-    ["false", z.union([z.boolean(), z.string()]).transform((on) => (on ? "on" : "off")), "off"],
-    [
-      "{on: true, port: 1, wait: 2}",
-      z.object({
-        on: z.stringbool().catch(false),
-        port: z.number().catch(80),
-        wait: z.number().transform((seconds) => seconds * 1_000),
-      }),
-      { on: true, port: 1, wait: 2_000 },
-    ],
-    ["{max: 3}", z.union([z.literal(false), z.object({ max: z.number() })]), { max: 3 }],
-    ["8080", z.string(), "8080"],
-    ["1.10", z.union([z.number(), z.string()]), "1.10"],
-    ["{on: true}", z.union([z.literal(false), z.object({ on: z.stringbool() })]), { on: true }],
-  ];
-  for (const [yaml, value, expected] of SPELLINGS)
-    it(`read the YAML "value: ${yaml}" without loss`, async () => {
-      await kvorum("kv apply -yes -prune yaml -", `value: ${yaml}`);
-      await using settings = await connect().mirrorSettings("yaml", z.object({ value }));
-      assert.deepEqual(settings.value, { value: expected });
+  it("give a schema with a fallback the stored text", async () => {
+    await kvorum("kv apply -yes fallback -", "tls: true\nadmins: 42\ntimeout: 5");
+    const schema = z.object({
+      tls: z
+        .stringbool()
+        .catch(false)
+        .transform((on) => (on ? "https" : "http")),
+      admins: z
+        .string()
+        .transform((text) => text.split(","))
+        .catch([]),
+      timeout: z
+        .string()
+        .transform((text) => Number(text) * 1_000)
+        .catch(30_000),
     });
+    using client = connect();
+    await using settings = await client.mirrorSettings("fallback", schema, FOLDER);
+    assert.deepEqual(settings.value, { tls: "https", admins: ["42"], timeout: 5_000 });
+  });
 
   it("reject a start that is invalid or denied", async () => {
     using client = connect();
     await client.kv.put("start/limit", "500");
     const invalid = { code: "config", message: /start\/limit: Too big/ };
-    await assert.rejects(client.mirrorSettings("start/", LIMIT), invalid);
+    await assert.rejects(client.mirrorSettings("start/", LIMIT, FOLDER), invalid);
     await assert.rejects(
-      client.mirrorSettings("start/", () => assert.fail("no")),
+      client.mirrorSettings("start/", () => assert.fail("no"), FOLDER),
       /start\/: no/,
     );
     await assert.rejects(client.mirrorSettings("start/", {} as never), /must be a function/);
-    await assert.rejects(agent.client().mirrorSettings("start/", LIMIT), /Missing permission/);
-    await client.kv.put("start/id", "9007199254740993");
     await assert.rejects(
-      client.mirrorSettings("start/", z.object({ id: z.number() })),
-      /start\/id/,
+      agent.client().mirrorSettings("start/", LIMIT, FOLDER),
+      /Missing permission/,
     );
   });
 
   it("stay valid through a bad value, also across a restart with a cache file", async (t) => {
-    const directory = createTempDirectory("settings");
-    t.after(() => removeDirectory(directory));
+    const cacheFile = createCachePath(t);
     using client = connect();
+    await client.kv.put("bad/limit", "1");
     const calls: unknown[] = [];
     const start = () =>
       client.mirrorSettings("bad/", LIMIT, {
-        cacheFile: join(directory, "copy"),
+        ...FOLDER,
+        cacheFile,
         onChange: ({ limit }) => calls.push(limit),
         onError: ({ code }) => calls.push(code),
       });
@@ -138,6 +212,7 @@ describe("typed settings [slow]", () => {
 
   it("end with the newest value after a slow validation", async () => {
     using client = connect();
+    await client.kv.put("slow/speed", "initial");
     const gate = new EventEmitter();
     const values: unknown[] = [];
     await using _settings = await client.mirrorSettings(
@@ -146,7 +221,7 @@ describe("typed settings [slow]", () => {
         if (speed === "slow") await once(gate, "open");
         return speed;
       },
-      { onChange: (value) => values.push(value) },
+      { ...FOLDER, onChange: (value) => values.push(value) },
     );
     await client.kv.put("slow/speed", "slow");
     await until("the validation waits", () => gate.listenerCount("open"));

@@ -1,7 +1,14 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
 import type { MethodRequest } from "../model/index.ts";
+import type { Member } from "./interfaces.ts";
 import { BOOTSTRAP_VOTE_TTL_MS } from "./limits.ts";
+
+/** What a server knows about the others, which the coordinator may not know yet. */
+interface OwnView {
+  readonly awaitsFirstJoin: () => boolean;
+  readonly listServers: () => readonly Pick<Member, "id" | "name" | "status">[];
+}
 
 /**
  * Tracks which bootstrap coordinator this server has promised to follow. Each server makes only one
@@ -10,13 +17,15 @@ import { BOOTSTRAP_VOTE_TTL_MS } from "./limits.ts";
 export class BootstrapVoteTracker {
   readonly #raft: RaftNode;
   readonly #clock: Clock;
+  readonly #view: OwnView;
   #promise:
     | { readonly founder: string; readonly servers: string; readonly untilMs: number }
     | undefined;
 
-  constructor(raft: RaftNode, clock: Clock) {
+  constructor(raft: RaftNode, clock: Clock, view: OwnView) {
     this.#raft = raft;
     this.#clock = clock;
+    this.#view = view;
   }
 
   /**
@@ -29,6 +38,11 @@ export class BootstrapVoteTracker {
     const now = this.#clock.now();
     if (lastLogIndex > 0 || snapshotIndex > 0) return "it has a log already";
     if (!servers.includes(id)) return "it is not among those servers";
+    if (this.#view.awaitsFirstJoin()) return "its first attempt to join has not ended";
+    const omitted = this.#view
+      .listServers()
+      .find((server) => server.status === "alive" && !servers.includes(server.id));
+    if (omitted !== undefined) return `it also knows the server "${omitted.name}"`;
     if (
       this.#promise !== undefined &&
       this.#promise.untilMs > now &&

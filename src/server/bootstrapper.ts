@@ -55,8 +55,8 @@ export class ClusterBootstrapper implements AsyncDisposable {
 
   async #tryBootstrap(): Promise<void> {
     const { settings, raft, platform } = this.#context;
-    // New servers can find this one before its own lookup has led it to an existing cluster.
-    if (settings.awaitsLookup?.() === true) return;
+    // New servers can find this one before its own join has led it to an existing cluster.
+    if (settings.awaitsFirstJoin?.() === true) return;
     const servers = this.#listLiveServers();
     if (this.#hasConflictingConfig(servers) || servers.length < this.#expect) return;
     const founder = servers

@@ -113,8 +113,8 @@ export interface ServerSettings extends QuotaSettings {
   readonly initialSnapshot?: string;
   /** Whether this server must not help to bootstrap a cluster, because it may have backups. */
   readonly awaitsRestore?: () => boolean;
-  /** Returns whether the first join attempt with an auto-join lookup is still unfinished. */
-  readonly awaitsLookup?: () => boolean;
+  /** Returns whether this server's first attempt to join is still unfinished. */
+  readonly awaitsFirstJoin?: () => boolean;
   readonly history?: HistoryView;
   /** When this server has started after an unclean stop, in Unix milliseconds, oldest first. */
   readonly uncleanRestarts?: readonly number[] | undefined;

@@ -230,7 +230,10 @@ function createContext({
     lockHandover: new FairLockNotifier({ clock, deadlines: rpc.deadlines }),
     lockDelays: hub.lockDelays,
     members: memberList,
-    promises: new BootstrapVoteTracker(raft, clock),
+    promises: new BootstrapVoteTracker(raft, clock, {
+      awaitsFirstJoin: () => settings.awaitsFirstJoin?.() === true,
+      listServers: () => memberList.servers(),
+    }),
     pools: pools ?? createNoopGossipPoolService(settings.datacenter),
     access,
     load: new LoadTracker(clock, (secret) =>

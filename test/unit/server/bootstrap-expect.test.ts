@@ -9,7 +9,7 @@ import { createServerConfig, TestCluster } from "./cluster.ts";
 const SELF = "00000000-0000-4000-8000-000000000002";
 
 /** Creates a `BootstrapVoteTracker` for a server whose log ends at `lastLogIndex`. */
-function createPromises(at: { nowMs: number }, lastLogIndex = 0): BootstrapVoteTracker {
+function createPromises(at: { nowMs: number }, lastLogIndex = 0, view = {}): BootstrapVoteTracker {
   const status = {
     id: asNodeId(SELF),
     lastLogIndex: asLogIndex(lastLogIndex),
@@ -18,6 +18,7 @@ function createPromises(at: { nowMs: number }, lastLogIndex = 0): BootstrapVoteT
   return new BootstrapVoteTracker(
     { status: () => status } as unknown as RaftNode,
     { now: () => at.nowMs } as never,
+    { awaitsFirstJoin: () => false, listServers: () => [], ...view },
   );
 }
 
@@ -47,6 +48,15 @@ describe("BootstrapVoteTracker", () => {
       createPromises({ nowMs: 0 }).requestPromise({ founder: "a", servers: ["a", "b"] }),
       /not among/,
     );
+  });
+
+  it("rejects the request until the server's own join can no longer find another cluster", () => {
+    const ask = (view: object) =>
+      createPromises({ nowMs: 0 }, 0, view).requestPromise({ founder: "a", servers: ["a", SELF] });
+    const knowing = (status: string) => ({ listServers: () => [{ id: "x", name: "old", status }] });
+    assert.match(ask({ awaitsFirstJoin: () => true }), /first attempt to join/);
+    assert.match(ask(knowing("alive")), /also knows the server "old"/);
+    assert.equal(ask(knowing("failed")), "");
   });
 });
 

@@ -8,7 +8,7 @@ import { createWarningLog } from "../../support/warning-log.ts";
 
 /** Polls once beside two new servers. `late` joins while they promise, and `old` has a log. */
 async function startsCluster({
-  awaitsLookup = false,
+  awaitsFirstJoin = false,
   late = "",
   lastLogIndex = 0,
 }): Promise<boolean> {
@@ -21,7 +21,7 @@ async function startsCluster({
     return "";
   };
   const context = {
-    settings: { id: "a", awaitsLookup: () => awaitsLookup },
+    settings: { id: "a", awaitsFirstJoin: () => awaitsFirstJoin },
     platform: { clock, random: { int: () => 0, bytes: Buffer.alloc } },
     logger: createWarningLog(),
     members: {
@@ -44,9 +44,9 @@ async function startsCluster({
 }
 
 describe("ClusterBootstrapper", () => {
-  it("waits for the server's first lookup", async () => {
-    assert.equal(await startsCluster({ awaitsLookup: true }), false);
-    assert.equal(await startsCluster({ awaitsLookup: false }), true);
+  it("waits for the server's first attempt to join", async () => {
+    assert.equal(await startsCluster({ awaitsFirstJoin: true }), false);
+    assert.equal(await startsCluster({ awaitsFirstJoin: false }), true);
   });
 
   it("starts no cluster if the server has a log but no snapshot", async () => {

@@ -46,7 +46,7 @@ interface StartJoinsOptions {
   readonly countConfiguredServers?: () => number;
   /** Called when the retries are exhausted. */
   readonly onExhausted: () => void;
-  /** Called after each attempt of `retry_join`, with the addresses that its lookups returned. */
+  /** Called after each attempt to join the LAN pool, with the addresses that its lookups returned. */
   readonly onFound?: (addresses: readonly string[]) => void;
 }
 
@@ -211,7 +211,7 @@ async function joinStartupPeers({ pool, now, label, logger }: GossipJoinOptions)
 async function runRetryJoinLoop(plan: GossipJoinOptions, signal: AbortSignal): Promise<void> {
   const { pool, retry, intervalMs } = plan;
   const { clock } = plan.platform;
-  if (retry.addresses.length + retry.lookups.length === 0) return;
+  if (retry.addresses.length + retry.lookups.length === 0) return plan.onFound?.([]);
   await joinUntilComplete(plan, signal);
   for (;;) {
     await sleepUnlessAborted(clock, Math.max(REJOIN_INTERVAL_MS, intervalMs), signal);

@@ -14,9 +14,11 @@ export class RpcJoinAddresses {
     return bootstrapExpect > 1 || this.list().length > 0 || join.lookups.length > 0;
   }
 
-  /** Whether the first join attempt with a lookup is still unfinished. */
-  get awaitsLookup(): boolean {
-    return this.#config.join.lookups.length > 0 && this.#found === undefined;
+  /** Whether the first attempt to join the configured addresses and lookups is still unfinished. */
+  get awaitsFirstJoin(): boolean {
+    const { gossip, join } = this.#config;
+    const hasTargets = join.startJoin.length + join.retryJoin.length + join.lookups.length > 0;
+    return gossip.lan !== undefined && hasTargets && this.#found === undefined;
   }
 
   readonly setFound = (addresses: readonly string[]): void => {

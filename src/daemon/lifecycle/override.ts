@@ -53,7 +53,7 @@ export function buildConfigOverride(
 }
 
 function accessDefaults({ needsHost = false }: NodeAclCredentials): ConfigOverride["defaults"] {
-  return { enable_token_persistence: true, enable_host_policy: needsHost };
+  return { enable_host_policy: needsHost };
 }
 
 function accessSettings({

@@ -1,4 +1,5 @@
 import { DataEncryption } from "../../cluster/storage/index.ts";
+import { importTokenFile } from "./access/token-file.ts";
 import { startClient } from "./client.ts";
 import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
 import { runPreflightChecks } from "./preflight.ts";
@@ -18,7 +19,8 @@ export async function startAgent(options: NodeOptions): Promise<RunningServer | 
   const consulDirectory = config.migration.consulDataDir;
   if (consulDirectory !== "") {
     const { importConsulDirectory } = await import("../migration/takeover/index.ts");
-    await importConsulDirectory({ ...complete, directory: config.dataDir, consulDirectory });
+    const directory = config.dataDir;
+    await importConsulDirectory({ ...complete, directory, consulDirectory, importTokenFile });
   }
   const start = config.server ? (await import("./server.ts")).startServerAgent : startClient;
   const agent = await start(complete);

@@ -187,10 +187,11 @@ describe("the DNS token of an agent [slow]", () => {
       restart(): Promise<void>;
       expect(token: string): void;
     }) => Promise<void>,
+    acl = {},
   ): Promise<void> {
     let dns = "first";
     const settings = ({ name }: { name: string }) =>
-      name.startsWith("c") ? { acl: { tokens: { dns } } } : {};
+      name.startsWith("c") ? { acl: { ...acl, tokens: { dns } } } : {};
     return runScenario({ seed: 1, servers: 1, clients: 1, featureNames, settings }, (world) => {
       const client = world.getAgent(1);
       return script({
@@ -208,40 +209,45 @@ describe("the DNS token of an agent [slow]", () => {
     });
   }
 
-  it("is the one that was set last, through reloads and restarts of a swarm's node", () =>
-    run(SWARM.featureNames, async ({ setInFile, setOverHttp, reload, restart, expect }) => {
-      assert.equal(await setOverHttp("second"), undefined);
-      for (const step of [reload, restart]) {
-        await step();
-        expect("second");
-      }
-      for (const apply of [reload, restart]) {
-        await setOverHttp("replaced");
-        for (const token of ["third", "first"]) {
-          setInFile(token);
-          await apply();
-          expect(token);
-          await restart();
-          expect(token);
+  for (const featureNames of [SWARM.featureNames, ["acls"]])
+    it(`is the one that was set last, through reloads and restarts, with ${featureNames}`, () =>
+      run(featureNames, async ({ setInFile, setOverHttp, reload, restart, expect }) => {
+        assert.equal(await setOverHttp("second"), undefined);
+        for (const step of [reload, restart]) {
+          await step();
+          expect("second");
         }
-      }
-      await setOverHttp("last");
-      setInFile("");
-      await restart();
-      expect("last");
-    }));
+        for (const apply of [reload, restart]) {
+          await setOverHttp("replaced");
+          for (const token of ["third", "first"]) {
+            setInFile(token);
+            await apply();
+            expect(token);
+            await restart();
+            expect(token);
+          }
+        }
+        await setOverHttp("last");
+        setInFile("");
+        await restart();
+        expect("last");
+      }));
 
   it("comes with a warning if it will not survive a restart", () =>
-    run(["acls"], async ({ setInFile, setOverHttp, reload, restart, expect }) => {
-      assert.match((await setOverHttp("second")) ?? "", /will not survive a restart/);
-      await reload();
-      expect("second");
-      await restart();
-      expect("first");
-      setInFile("third");
-      await reload();
-      expect("third");
-    }));
+    run(
+      ["acls"],
+      async ({ setInFile, setOverHttp, reload, restart, expect }) => {
+        assert.match((await setOverHttp("second")) ?? "", /will not survive a restart/);
+        await reload();
+        expect("second");
+        await restart();
+        expect("first");
+        setInFile("third");
+        await reload();
+        expect("third");
+      },
+      { enable_token_persistence: false },
+    ));
 });
 
 describe("a node of a swarm [slow]", () => {

@@ -48,7 +48,7 @@ const AGENT_TOKEN_TYPES = new Map([
 export const setAgentTokenCommand: Command = {
   usage: "acl set-agent-token [options] TYPE TOKEN",
   argumentMessages: { prefix: "Error! " },
-  help: "Sets one of an agent's ACL tokens. It survives a restart in a cluster from `kvorum init`, or with\nacl.enable_token_persistence. TYPE is default (requests without a token), agent (the agent's internal operations),\nrecovery (access to the agent while no server is available), replication, dns, external_checks or\nconfig_file_service_registration. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
+  help: "Sets one of an agent's ACL tokens. It survives a restart, unless acl.enable_token_persistence\nis false. TYPE is default (requests without a token), agent (the agent's internal operations),\nrecovery (access to the agent while no server is available), replication, dns, external_checks or\nconfig_file_service_registration. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
   api: ACL_API_FLAGS,
   refusedFlags: [...READ_ONLY_FLAGS, "datacenter"],
   async run(flags, terminal) {

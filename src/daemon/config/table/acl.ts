@@ -52,8 +52,9 @@ export const ACL_SETTINGS = {
   ),
   persistTokens: boolSetting(
     "acl.enable_token_persistence",
-    "Persists tokens that were set through the HTTP API across agent restarts. It is on by default in a cluster from `kvorum init`.",
+    "Persists tokens that were set through the HTTP API across agent restarts.",
     {
+      default: true,
       shown: "ACLEnableTokenPersistence",
     },
   ),

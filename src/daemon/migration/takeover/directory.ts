@@ -11,10 +11,11 @@ import { mapConcurrently } from "../../../lib/util/async/concurrency-limiter.ts"
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type AgentFiles, decodeRegistrations, encodeRegistrations } from "./registrations.ts";
 
+const TOKEN_FILE = "acl-tokens.json";
 /** Files that have the same name and format in both programs. */
 const COMMON_FILES = [
   "node-id",
-  "acl-tokens.json",
+  TOKEN_FILE,
   "serf/local.keyring",
   "serf/remote.keyring",
   "serf/local.snapshot",
@@ -33,12 +34,17 @@ interface TransferOptions {
   readonly encryption?: DataEncryption | undefined;
 }
 
+interface ImportOptions extends TransferOptions {
+  /** Converts Consul's file of agent tokens. */
+  readonly importTokenFile: (content: Buffer) => Buffer;
+}
+
 /**
  * Imports what has changed in Consul's state since the last import. The first import, and the first
  * after an export, replace the agent's whole state. Rejects with code `config` or `disk`.
  */
-export async function importConsulDirectory(options: TransferOptions): Promise<void> {
-  const { platform, directory, consulDirectory } = options;
+export async function importConsulDirectory(options: ImportOptions): Promise<void> {
+  const { platform, directory, consulDirectory, importTokenFile } = options;
   const { files } = platform;
   const logger = platform.log.logger.named("migration");
   await using _lock = await openDataDirectory(options);
@@ -48,6 +54,8 @@ export async function importConsulDirectory(options: TransferOptions): Promise<v
   const found = decodeRegistrations(source, Math.floor(platform.clock.wall()));
   for (const file of found.damaged) logger.warn("Ignoring a damaged file of Consul", { file });
   const common = new Map([...source].filter(([path]) => COMMON_FILES.includes(path)));
+  const tokens = common.get(TOKEN_FILE);
+  if (tokens !== undefined) common.set(TOKEN_FILE, importTokenFile(tokens));
   if (!importedHash) await replaceFiles(files, directory, common);
   const store = new RegistrationFileStore({ directory, files, logger });
   // The store deletes only files that it has read.

@@ -3,7 +3,7 @@ import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { asString, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
-import type { StoredToken, TokenName } from "./tokens.ts";
+import { ANY_CONFIGURED_TOKEN, type StoredToken, type TokenName } from "./tokens.ts";
 
 /** The file name and the fields match Consul's, which lacks only `replaces`. */
 const FILE = "acl-tokens.json";
@@ -33,18 +33,7 @@ export class TokenFile {
 
   async load(): Promise<readonly StoredToken[]> {
     const content = await this.#files.read(this.#path);
-    const json = content === undefined ? {} : parseJson(content.toString("utf8"));
-    if (!isJsonObject(json)) return [];
-    // Consul 1.11 renamed this field.
-    const fields: JsonObject = { agent_master: json["agent_recovery"], ...json };
-    const digests = isJsonObject(json["replaces"]) ? json["replaces"] : {};
-    this.#saved = [...FIELDS]
-      .map(([name, field]) => ({
-        name,
-        token: asString(fields[field]),
-        replaces: asString(digests[field]) || undefined,
-      }))
-      .filter(({ token, replaces }) => token !== "" || replaces !== undefined);
+    this.#saved = content === undefined ? [] : decodeTokens(content);
     return this.#saved;
   }
 
@@ -52,11 +41,42 @@ export class TokenFile {
   save(tokens: readonly StoredToken[]): Promise<void> {
     return this.#writes.run(async () => {
       if (deepEqual(tokens, this.#saved)) return;
-      const byField = (property: "token" | "replaces"): JsonObject =>
-        Object.fromEntries(tokens.map((each) => [FIELDS.get(each.name), each[property]]));
-      const json = { ...byField("token"), replaces: byField("replaces") };
-      await this.#files.replace(this.#path, Buffer.from(`${writeJson(json)}\n`));
+      await this.#files.replace(this.#path, encodeTokens(tokens));
       this.#saved = tokens;
     });
   }
+}
+
+/**
+ * Converts Consul's file. It has only tokens from the HTTP API, and Consul prefers them to the
+ * configured ones. A file that Kvorum has exported, and Consul has not changed, keeps its meaning.
+ */
+export function importTokenFile(content: Buffer): Buffer {
+  return encodeTokens(
+    decodeTokens(content).map((each) => ({
+      ...each,
+      replaces: each.replaces ?? ANY_CONFIGURED_TOKEN,
+    })),
+  );
+}
+
+function decodeTokens(content: Buffer): StoredToken[] {
+  const json = parseJson(content.toString("utf8"));
+  if (!isJsonObject(json)) return [];
+  // Consul 1.11 renamed this field.
+  const fields: JsonObject = { agent_master: json["agent_recovery"], ...json };
+  const digests = isJsonObject(json["replaces"]) ? json["replaces"] : {};
+  return [...FIELDS]
+    .map(([name, field]) => ({
+      name,
+      token: asString(fields[field]),
+      replaces: asString(digests[field]) || undefined,
+    }))
+    .filter(({ token, replaces }) => token !== "" || replaces !== undefined);
+}
+
+function encodeTokens(tokens: readonly StoredToken[]): Buffer {
+  const byField = (property: "token" | "replaces"): JsonObject =>
+    Object.fromEntries(tokens.map((each) => [FIELDS.get(each.name), each[property]]));
+  return Buffer.from(`${writeJson({ ...byField("token"), replaces: byField("replaces") })}\n`);
 }

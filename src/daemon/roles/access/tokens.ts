@@ -5,11 +5,14 @@ import type { AgentTokens } from "../../config/index.ts";
 
 export type TokenName = keyof AgentTokens;
 
+/** Stands in `StoredToken.replaces` for any token that is configured when the agent loads it. */
+export const ANY_CONFIGURED_TOKEN = "*";
+
 /** A token that was set through the HTTP API, in the form that outlasts a restart. */
 export interface StoredToken {
   readonly name: TokenName;
   readonly token: string;
-  /** The digest of the configured token that it replaced. Consul and 0.7.0 do not record one. */
+  /** The digest of the configured token that it replaced. A file of 0.7.0 has none. */
   readonly replaces: string | undefined;
 }
 
@@ -107,6 +110,7 @@ export class AgentTokenStore {
   #isLatest({ name, replaces }: StoredToken): boolean {
     // A file without digests also has copies of the tokens that were configured or issued then.
     if (replaces === undefined && this.#isIssued(name)) return false;
+    if (replaces === ANY_CONFIGURED_TOKEN) return true;
     const configured = this.#getConfigured(name);
     return configured === "" || replaces === digestToken(configured);
   }

@@ -5,10 +5,14 @@ import { describe, it, type TestContext } from "node:test";
 import { RegistrationFileStore } from "../../../../src/agent/discovery/index.ts";
 import { DataEncryption } from "../../../../src/cluster/storage/index.ts";
 import { importConsulDirectory } from "../../../../src/daemon/migration/takeover/index.ts";
+import { openAgentAcls } from "../../../../src/daemon/roles/access/open.ts";
+import { importTokenFile } from "../../../../src/daemon/roles/access/token-file.ts";
+import { AgentTokenStore } from "../../../../src/daemon/roles/access/tokens.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { kvorum } from "../../cli/support.ts";
+import { createServerConfig } from "../../server/cluster.ts";
 
 const NODE_ID = "11111111-2222-3333-4444-555555555555";
 const [FIRST, SECOND] = ["a".repeat(64), "b".repeat(32)];
@@ -44,7 +48,13 @@ async function createHost(t: TestContext) {
     /** Imports as a starting agent does, and returns the IDs of its services. */
     async start(): Promise<readonly string[]> {
       const platform = { ...real, files };
-      await importConsulDirectory({ platform, directory, consulDirectory, encryption });
+      await importConsulDirectory({
+        platform,
+        directory,
+        consulDirectory,
+        encryption,
+        importTokenFile,
+      });
       return (await store.services()).map(({ definition }) => definition.id);
     },
     export: (flags = [`-data-key-file=${keyFile}`]) =>
@@ -53,6 +63,23 @@ async function createHost(t: TestContext) {
 }
 
 describe("taking over Consul's data directory", () => {
+  it("prefers a token that Consul has saved, until the configuration has a new one", async (t) => {
+    const host = await createHost(t);
+    host.write("acl-tokens.json", { default: "saved" });
+    await host.start();
+    const startAgent = async (configured: string) => {
+      const { access, ...rest } = createServerConfig(1);
+      const tokens = new AgentTokenStore({ ...access.tokens, default: configured });
+      const acls = { ...access, enabled: true, persistTokens: true };
+      const config = { ...rest, dataDir: host.directory, access: acls };
+      await openAgentAcls({ tokens, config, platform: { files: host.files } } as never);
+      return tokens.forRequests;
+    };
+    assert.equal(await startAgent("revoked"), "saved");
+    assert.equal(await startAgent("revoked"), "saved");
+    assert.equal(await startAgent("newer"), "newer");
+  });
+
   it("imports again only after Consul has changed its registrations", async (t) => {
     const host = await createHost(t);
     assert.deepEqual(await host.start(), ["web"]);

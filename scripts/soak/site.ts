@@ -26,7 +26,7 @@ const SERVER_SETTINGS = {
   bootstrap_expect: SERVERS,
   raft_snapshot_threshold: 2048,
   raft_trailing_logs: 1024,
-  backup: { directory: "s3://backups/soak", continuous: true, interval: "4m", retain: 3 },
+  backup: { directory: "s3://backups/soak", interval: "4m", retain: 3 },
 };
 
 interface AgentSelf {

@@ -130,9 +130,9 @@ export async function isAdministrator(
 const PROXY_HEADERS = ["forwarded", "via", "x-forwarded-for", "x-real-ip"];
 
 /**
- * Decides on a change of this agent's membership after its ACL check has failed with `aclError`.
- * While no leader answers the agent, it admits the machine's administrator, who could make the same
- * change in the data directory. Otherwise, rejects with `aclError`.
+ * Decides on a change of this agent's membership or backup directory, after its ACL check has failed
+ * with `aclError`. While no leader answers the agent, it admits the machine's administrator, who could
+ * make the same change in the files. Otherwise, rejects with `aclError`.
  */
 export async function authorizeRecovery(
   policy: CallerAuthorizationPolicy | undefined,

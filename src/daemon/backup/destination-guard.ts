@@ -33,12 +33,26 @@ export async function initializeDestination(
     if (name.startsWith(getForeignNotePrefix(datacenter))) await destination.delete(name);
 }
 
+/**
+ * Rejects with code `not-found` if a directory lacks its marker. Call it for a directory without
+ * backups, because nothing else tells a new one from the mount point of a missing share.
+ */
+export async function requireMarker(destination: Destination, datacenter: string): Promise<void> {
+  if (!destination.canBeUnmounted) return;
+  if ((await readObject(destination, getMarkerName(datacenter))) !== undefined) return;
+  throw new KvorumError(
+    "not-found",
+    `"${destination.location}" has neither backups nor a marker. If it is on a share, mount that. ` +
+      "If it is new, run `kvorum backup init --directory` on this server",
+  );
+}
+
 /** Refuses a share that is not mounted, and reports lost snapshots. See README.md. */
 export class DestinationGuard {
   readonly #options: BackupOptions;
   #record: DestinationRecord | undefined;
 
-  /** Returns the marker's ID. Rejects if an empty directory is in the place of a known one. */
+  /** Returns the marker's ID. Rejects if a directory has neither a marker nor backups. */
   readonly requireMounted: () => Promise<string> = coalesceConcurrentCalls(() =>
     this.#checkMounted(),
   );
@@ -70,30 +84,22 @@ export class DestinationGuard {
   }
 
   async #checkMounted(): Promise<string> {
-    const { destination, datacenter, share } = this.#options;
+    const { destination, datacenter } = this.#options;
     this.#record ??= await this.#loadRecord();
     if (!destination.canBeUnmounted) return "";
     const marker = await readObject(destination, getMarkerName(datacenter));
     if (marker === undefined) await this.#refuseEmptyDirectory();
-    // A stored marker may have no ID.
+    // A marker that an operator has created by hand has no ID.
     const markerId = marker?.toString().trim() || (await this.#writeMarker());
     if (this.#record === undefined) await this.#saveRecord({ markerId, snapshot: "" });
-    share?.announceMarker(markerId);
     return markerId;
   }
 
-  /** Rejects if a directory without a marker has no backups either, and is known not to be new. */
   async #refuseEmptyDirectory(): Promise<void> {
-    const { destination, share } = this.#options;
+    const { destination, datacenter, isNewCluster } = this.#options;
+    if (isNewCluster && this.#record === undefined) return;
     const backups = (await listBackups(destination).catch(ignoreNotFound)) ?? [];
-    if (backups.length > 0) return;
-    const reason =
-      this.#record === undefined ? await share?.explainMissingShare() : "it has lost its marker";
-    if (reason !== undefined)
-      throw new KvorumError(
-        "not-found",
-        `"${destination.location}" has no backups, and ${reason}. Mount it, or run \`kvorum backup init --directory\``,
-      );
+    if (backups.length === 0) await requireMarker(destination, datacenter);
   }
 
   /** Writes a marker without accepting any loss, and returns its ID. */

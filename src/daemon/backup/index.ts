@@ -1,7 +1,7 @@
 export { ChainChecker } from "./chain-checker.ts";
 export type { Destination } from "./destination/interfaces.ts";
 export { openDestination } from "./destination/open.ts";
-export { DestinationGuard, initializeDestination } from "./destination-guard.ts";
+export { DestinationGuard, initializeDestination, requireMarker } from "./destination-guard.ts";
 export {
   decodeFrame,
   type Frame,
@@ -13,7 +13,7 @@ export { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS, BACKUP_TIMEOUT_MS } from "./
 export { LogArchiver } from "./log-archiver.ts";
 export { DIVERGED_PREFIX, selectByIndex } from "./names.ts";
 export { type BackupObject, listBackups, readFrames } from "./objects.ts";
-export type { BackupOptions, ShareEvidence } from "./options.ts";
+export type { BackupOptions } from "./options.ts";
 export { runBackups } from "./run.ts";
 export { BackupScheduler } from "./scheduler.ts";
 export { waitForBackupIndex } from "./wait-for-index.ts";

@@ -4,20 +4,13 @@ import type { Explanation } from "../../model/index.ts";
 import type { BackupSettings } from "../config/index.ts";
 import type { Destination } from "./destination/interfaces.ts";
 
-/** What the machine and the other servers know about a backup directory. */
-export interface ShareEvidence {
-  /** Tells the other servers which marker this server's directory has. */
-  announceMarker(markerId: string): void;
-  /** Returns why the directory should not be empty, or `undefined` if it may be a new one. */
-  explainMissingShare(): Promise<string | undefined>;
-}
-
 export interface BackupOptions {
   readonly destination: Destination;
   readonly settings: Pick<BackupSettings, "intervalMs" | "retain">;
   readonly datacenter: string;
   readonly serverId: string;
-  readonly share?: ShareEvidence;
+  /** Whether `kvorum init` has just created the cluster, so that its directory may be a new one. */
+  readonly isNewCluster?: boolean;
   readonly platform: Pick<Platform, "clock" | "files" | "jobs" | "log" | "metrics">;
   /** The server's data directory. Empty in dev mode. */
   readonly dataDir: string;

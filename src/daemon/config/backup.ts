@@ -14,8 +14,6 @@ export type BackupSettings = SettingValues<typeof BACKUP_SETTINGS>;
 export function readBackupSettings(reader: ConfigReader): BackupSettings {
   const settings = readSettings(reader, BACKUP_SETTINGS);
   const { directory, repository, passwordFile, environmentFile } = settings;
-  if (settings.isContinuous && directory === "")
-    reader.errors.push("backup.continuous needs backup.directory");
   if (directory === "" && repository === "") {
     if (!deepEqual(settings, readSettings(new ConfigReader({}), BACKUP_SETTINGS)))
       reader.warn(

@@ -26,7 +26,7 @@ import { validateNewerConsulSettings } from "./newer-consul-rules.ts";
 import { ConfigReader } from "./reader.ts";
 import { readResponseHeaders } from "./response-headers.ts";
 import type { HttpSettings, LogSettings, RuntimeConfig } from "./runtime.ts";
-import { buildSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
+import { buildSettingsTree, getSetting, type SettingsTree, type SettingValue } from "./settings.ts";
 import { AUTOPILOT_SETTINGS, JOIN_SETTINGS, RAFT_SETTINGS } from "./table/cluster.ts";
 import { readSettings } from "./table/entry.ts";
 import { HTTP_SETTINGS, LIMIT_SETTINGS, UI_SETTINGS, UNIX_SOCKET_SETTINGS } from "./table/http.ts";
@@ -116,6 +116,11 @@ export function buildConfig({
     gossip,
     autoJoin,
   });
+  if (
+    getSetting(explicit, "backup.continuous") === true &&
+    reader.string("backup.directory") === ""
+  )
+    reader.errors.push("backup.continuous needs backup.directory");
   if (gossip.lan === undefined && autoJoin.lan.length > 0)
     reader.warn("retry_join: auto-join needs gossip, and is ignored while ports.serf_lan is off");
   validateSettings(reader, { devMode, nodeName, datacenter, contentPath });

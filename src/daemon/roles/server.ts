@@ -153,7 +153,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       requestLimiter,
     });
     own.tokens = node.tokens;
-    await startBackups(options, { server, raft, hub, lan, scope });
+    await startBackups(options, { server, raft, hub, scope });
     autoConfigServer?.begin(node.backend, pools?.lan);
     const serverParts = { reads: server.local, backends, security, rpc };
     node.opened(await startAgentComponents(node, options, scope, serverParts));
@@ -279,7 +279,7 @@ function buildServer(
       logVersion,
       uncleanRestarts,
       awaitsRestore,
-      awaitsLookup: () => joins.awaitsLookup,
+      awaitsFirstJoin: () => joins.awaitsFirstJoin,
       history,
     },
     refill:

@@ -5,6 +5,7 @@ import { join, resolve } from "node:path";
 import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import { parse } from "yaml";
+import { markBackupDirectory } from "../../support/backup-marker.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
@@ -49,7 +50,7 @@ describe("the Prometheus alert rules", { timeout: 180_000 }, () => {
         key_file: write("key.pem", SERVER_KEY),
         ports: { https: 8501 },
         backup: {
-          directory: join(directory, "backups"),
+          directory: markBackupDirectory(join(directory, "backups")),
           repository: join(directory, "repository"),
           password_file: write("password", "example"),
         },

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { freeLoopback } from "../../support/addresses.ts";
+import { markBackupDirectory } from "../../support/backup-marker.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
@@ -149,7 +150,12 @@ describe("scheduled backups", () => {
     const root = createDirectory(t);
     const [directory, keyFile] = [join(root, "backups"), join(root, "key")];
     writeFileSync(keyFile, execFileSync(PROGRAM, ["keygen"]));
-    const backup = { directory, interval: "2s", retain: 0 };
+    const backup = {
+      directory: markBackupDirectory(directory),
+      interval: "2s",
+      retain: 0,
+      continuous: false,
+    };
     await using cluster = await Cluster.form({
       servers: 3,
       config: { backup, data_key_file: keyFile },

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { rmSync, writeFileSync } from "node:fs";
+import { renameSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { it } from "node:test";
 import { promisify } from "node:util";
 import type { ClusterOverview } from "../../../src/model/index.ts";
+import { markBackupDirectory } from "../../support/backup-marker.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
@@ -52,15 +53,15 @@ it("every server reports a node's ports while another program holds them", async
 it("a follower reports the leader's failing backups until one succeeds", async (t) => {
   const parent = createTempDirectory("backups");
   t.after(() => removeDirectory(parent));
-  const directory = join(parent, "snapshots");
-  writeFileSync(directory, "not a directory");
+  const directory = markBackupDirectory(join(parent, "snapshots"));
   const config = { engine: "none", backup: { directory, interval: "1s" } };
   await using cluster = await Cluster.form({ servers: 2, config });
   const [follower = assert.fail("no follower")] = await cluster.followers();
   const isReported = async () =>
     (await listProblems(follower.address, "backup-failing")).length === 1;
+  renameSync(directory, `${directory}.away`);
   await until("the failure is reported", isReported);
-  rmSync(directory);
+  renameSync(`${directory}.away`, directory);
   await until("the problem has ended", async () => !(await isReported()));
 });
 

@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { describe, it } from "node:test";
+import { markBackupDirectory } from "../../support/backup-marker.ts";
 import { Cluster } from "../../support/cluster.ts";
 import type { CommandResult, Machine } from "../../support/machine.ts";
 import { OrdinaryUser } from "../../support/ordinary-user.ts";
@@ -203,15 +204,21 @@ describe("one of three servers", OPTIONS, () => {
 describe("an empty replacement server", OPTIONS, () => {
   it("expires only its own backups, and restores one of the lost cluster", async () => {
     await using site = await RemedySite.create();
-    const directory = site.getPath("backups");
+    const directory = markBackupDirectory(site.getPath("backups"));
     const server = await site.form(1, { backup: { directory, interval: "1s", retain: 2 } });
     await site.write(server, 5);
     await waitForBackups(directory, 2);
     await server.kill();
     const old = listBackups(directory);
 
+    // The server forms a new cluster only while it sees no backups.
     rmSync(server.dataDir, { recursive: true });
+    const away = site.getPath("away");
+    renameSync(directory, away);
+    markBackupDirectory(directory);
     await server.start();
+    await waitForBackups(directory, 1, []);
+    for (const name of old) renameSync(join(away, name), join(directory, name));
     const [first = ""] = await waitForBackups(directory, 1, old);
     await until("a new backup expires", () => !listBackups(directory).includes(first));
 
@@ -222,8 +229,8 @@ describe("an empty replacement server", OPTIONS, () => {
 
   it("starts a new cluster only after the continuous backup is moved away", async () => {
     await using site = await RemedySite.create();
-    const directory = site.getPath("backups");
-    const server = await site.form(1, { backup: { directory, continuous: true } });
+    const directory = markBackupDirectory(site.getPath("backups"));
+    const server = await site.form(1, { backup: { directory } });
     await waitForBackups(directory, 1, []);
     await server.kill();
     rmSync(server.dataDir, { recursive: true });
@@ -234,6 +241,8 @@ describe("an empty replacement server", OPTIONS, () => {
     await server.stop();
     renameSync(directory, site.getPath("moved"));
     await server.start();
+    await waitForStatus(server, /neither backups nor a marker/);
+    await server.run(["backup", "init", "--directory"]);
 
     await site.write(server, 1);
     await site.checkHealthy(server, 1);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { WorldAgent } from "../world/interfaces.ts";
+import { backUpToOwnDisk } from "../world/storage/backup-marker.ts";
 import { runSite, type Site } from "./site.ts";
 
 /** Leaves the third server behind, and damages the two that have the later writes. */
@@ -95,10 +95,7 @@ describe("kvorum recover [slow]", () => {
     }));
 
   it("needs -force if writes may be missing and the configured backup is not there", () => {
-    const settings = ({ disk }: WorldAgent) => ({
-      backup: { directory: `${disk.mountPoint}/share`, continuous: true },
-    });
-    return runSite({ settings }, async (site) => {
+    return runSite(backUpToOwnDisk("share"), async (site) => {
       const [a] = site.servers;
       site.kill(...site.servers);
       await site.world.createOperatorPlatform([a]).files.remove(`${a.disk.mountPoint}/share`);

@@ -3,7 +3,7 @@ import type { ClusterOverview } from "../../../src/model/index.ts";
 import type { WorldModules } from "../sandbox/sandbox.ts";
 import { runScenario } from "../scenarios/scenario.ts";
 import type { SimAgent } from "../world/agent.ts";
-import type { Settings, WorldAgent } from "../world/interfaces.ts";
+import type { FeatureRun, WorldAgent } from "../world/interfaces.ts";
 import type { AgentWorld } from "../world/world.ts";
 
 const WITHIN_MS = 180_000;
@@ -128,14 +128,13 @@ export class Site {
   }
 }
 
-interface SiteOptions {
+interface SiteOptions extends Pick<FeatureRun, "prepare" | "settings"> {
   readonly seed?: number;
   readonly featureNames?: readonly string[];
-  readonly settings?: (agent: WorldAgent) => Settings;
 }
 
 export function runSite(
-  { seed = 1, featureNames = [], settings }: SiteOptions,
+  { seed = 1, featureNames = [], ...hooks }: SiteOptions,
   script: (site: Site) => Promise<void>,
 ): Promise<void> {
   const onLine = process.env["TRACE"] ? console.log : undefined;
@@ -145,7 +144,7 @@ export function runSite(
     clients: 1,
     withinMs: 3_600_000,
     onLine,
-    ...(settings && { settings }),
+    ...hooks,
   };
   return runScenario(options, async (world, _api, modules) => {
     const site = new Site(world, modules);

@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { type ClusterOverview, describeProblem } from "../../../src/model/index.ts";
 import type { WorldModules } from "../sandbox/sandbox.ts";
 import type { WorldAgent } from "../world/interfaces.ts";
+import { backUpToOwnDisk } from "../world/storage/backup-marker.ts";
 import type { AgentWorld } from "../world/world.ts";
 import { JobFaults } from "./job-faults.ts";
 import { runScenario } from "./scenario.ts";
@@ -132,10 +133,8 @@ describe("background jobs [slow]", () => {
     }));
 
   it("include the backups, if they are configured", () => {
-    const settings = ({ disk }: WorldAgent) => ({
-      backup: { directory: `${disk.mountPoint}/backups`, interval: "1m", continuous: true },
-    });
-    return run({ servers: 1, clients: 0, settings }, async (bench) => {
+    const backups = backUpToOwnDisk("backups", { interval: "1m" });
+    return run({ servers: 1, clients: 0, ...backups }, async (bench) => {
       bench.faults.limits = { timeoutMs: 10_000 };
       for (const name of ["scheduled backup", "continuous backup"])
         await checkJob(bench, bench.world.getAgent(0), name);

@@ -70,7 +70,7 @@ export type Settings = { readonly [name: string]: JsonValue };
  */
 export interface FeatureRun {
   /** Writes the files that the agents need for their first start. */
-  prepare?(): Promise<void>;
+  prepare?(world: World): Promise<void>;
   /** Returns an additional configuration file for an agent. */
   settings?(agent: WorldAgent): Settings;
   /** Called at each start of a process. Returns the parts of the platform to replace. */

@@ -145,7 +145,7 @@ export class AgentWorld implements World {
   /** Forms the cluster and sets up the features. */
   async form(): Promise<void> {
     for (const [name, { prepare }] of this.features)
-      if (prepare !== undefined) await this.drive(`${name} preparation`, prepare);
+      if (prepare !== undefined) await this.drive(`${name} preparation`, () => prepare(this));
     await this.drive("formation", () => formCluster(this));
     for (const [name, feature] of this.features)
       await this.drive(`${name} setup`, async () => feature.setUp?.());

@@ -12,8 +12,8 @@ export const EPOCH_TAG = "epoch";
 /** A hidden tag that is `server` on Kvorum's servers, and `relay` on its migrating clients. */
 export const KVORUM_ROLE_TAG = "kvorum";
 
-/** Digests of the path and the marker of a server's backup directory. */
-export const BACKUP_DIRECTORY_TAG = "backup";
+/** A tag that only servers of 0.8.0 set and read. */
+const BACKUP_DIRECTORY_TAG = "backup";
 
 /** Marks a dev agent that has tried its join addresses, and may start a cluster. */
 export const DEV_CANDIDATE_TAG = "dev";

@@ -3,13 +3,13 @@ import { boolSetting, durationSetting, stringSetting, uintSetting } from "./entr
 export const BACKUP_SETTINGS = {
   directory: stringSetting(
     "backup.directory",
-    "Directory or `s3://BUCKET/PREFIX` to which the leader saves verified snapshots. Set it on every server. See [backups](backup.md#continuous-backup).",
+    "Directory or `s3://BUCKET/PREFIX` to which the leader saves snapshots and every write. Set it on every server. See [backups](backup.md#continuous-backup).",
     { own: true },
   ),
   isContinuous: boolSetting(
     "backup.continuous",
-    "Also saves every write to `backup.directory`, within seconds. See [continuous backup](backup.md#continuous-backup).",
-    { own: true },
+    "Saves every write to `backup.directory` within seconds. If it is false, only snapshots are saved there.",
+    { default: true, own: true },
   ),
   repository: stringSetting(
     "backup.repository",

@@ -2,17 +2,17 @@ import { env } from "node:process";
 import type { RaftNode } from "../../../cluster/raft/index.ts";
 import { sleepUnlessAborted, waitAtMost } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { ignoreNotFound } from "../../../lib/util/errors.ts";
+import { getErrorMessage, ignoreNotFound } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { NodeOptions } from "../options.ts";
 
-const RETRY_INTERVAL_MS = 5_000;
+const RETRY_INTERVAL_MS = 2_000;
 /** The server starts after this time, even if the destination has not responded. */
 const STARTUP_WAIT_MS = 3_000;
 
 /**
- * Keeps an empty server from forming a cluster until it knows that its destination holds no
- * continuous backup. A new cluster would tell the surviving clients that the store is empty. A new
+ * Keeps an empty server from forming a cluster until it knows that its destination is in place and
+ * holds no backups. A new cluster would tell the surviving clients that the store is empty. A new
  * swarm has no such clients, because it has a new CA. The server can always join a cluster.
  */
 export class RestoreGate {
@@ -25,7 +25,7 @@ export class RestoreGate {
     this.#options = options;
     this.#raft = raft;
     const isExempt = migration.snapshot !== "" || options.identity !== undefined;
-    this.#isClosed = backup.isContinuous && this.#isEmpty() && !isExempt;
+    this.#isClosed = backup.directory !== "" && this.#isEmpty() && !isExempt;
   }
 
   get isClosed(): boolean {
@@ -50,15 +50,19 @@ export class RestoreGate {
   async #searchUntilKnown(signal: AbortSignal): Promise<void> {
     const { clock, jobs, log } = this.#options.platform;
     using job = jobs.add({ name: "search for backups", problem: "backup-failing", graceMs: 0 });
+    let logged = "";
     while (!signal.aborted && this.#isEmpty()) {
       try {
         return await job.run(() => this.#search(signal));
       } catch (error) {
         crashOnBug(error);
-        log.logger.warn(
-          "This server is empty, and forms no cluster until it can check for backups",
-          { error },
-        );
+        const message = getErrorMessage(error);
+        if (message !== logged)
+          log.logger.warn(
+            "This server is empty, and forms no cluster until it can check for backups",
+            { error },
+          );
+        logged = message;
       }
       await sleepUnlessAborted(clock, RETRY_INTERVAL_MS, signal);
     }
@@ -67,9 +71,10 @@ export class RestoreGate {
   async #search(signal: AbortSignal): Promise<void> {
     const { config, platform } = this.#options;
     const { directory } = config.backup;
-    const { listBackups, openDestination } = await import("../../backup/index.ts");
+    const { listBackups, openDestination, requireMarker } = await import("../../backup/index.ts");
     const destination = await openDestination(directory, { platform, env, signal });
     const found = (await listBackups(destination).catch(ignoreNotFound)) ?? [];
+    if (found.length === 0) await requireMarker(destination, config.datacenter);
     const hasBackups = found.some(({ datacenter }) => datacenter === config.datacenter);
     this.#isClosed = hasBackups;
     if (hasBackups)

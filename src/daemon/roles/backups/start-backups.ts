@@ -1,5 +1,4 @@
 import { env } from "node:process";
-import type { GossipService } from "../../../cluster/gossip/index.ts";
 import { findRecoveryEpoch, type RaftNode } from "../../../cluster/raft/index.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { generateUuid, type Server, type StateEventPublisher } from "../../../server/index.ts";
@@ -9,16 +8,15 @@ interface BackupSources {
   readonly server: Server;
   readonly raft: RaftNode;
   readonly hub: StateEventPublisher;
-  readonly lan: GossipService | undefined;
   readonly scope: Scope;
 }
 
 /** Starts the configured backups of the store, and loads their code only then. */
 export async function startBackups(
-  { config, platform, encryption }: NodeOptions,
+  { config, platform, encryption, identity }: NodeOptions,
   components: BackupSources,
 ): Promise<void> {
-  const { server, raft, hub, lan, scope } = components;
+  const { server, raft, hub, scope } = components;
   const common = {
     settings: config.backup,
     datacenter: config.datacenter,
@@ -29,12 +27,11 @@ export async function startBackups(
   };
   if (config.backup.directory !== "") {
     const { runBackups } = await import("../../backup/index.ts");
-    const { createShareEvidence } = await import("./share-evidence.ts");
     const options = {
       ...common,
       env,
       serverId: raft.status().id,
-      share: createShareEvidence(config.backup.directory, platform.files, lan),
+      isNewCluster: identity !== undefined && config.bootstrap,
       saveSnapshot: () => server.saveBackup(),
       dataDir: config.dataDir,
       getSnapshotBytes: () => raft.estimateSnapshotBytes(),

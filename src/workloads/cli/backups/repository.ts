@@ -18,7 +18,8 @@ export const backupInitCommand: DockerCommand = {
 Run it once, on one node. All nodes must reach the same repository, so a directory has to be on a
 shared file system.
 
-A backup.directory needs this command only if "kvorum status" asks for it.`,
+With --directory, it marks the server's backup.directory as the right place for backups. A new
+directory needs that once, unless "kvorum init" has created the cluster with it.`,
   flags: [
     { name: "directory", kind: "bool", help: "Accept this server's backup.directory as it is now" },
   ],

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { it, type TestContext } from "node:test";
+import { markBackupDirectory } from "../../../support/backup-marker.ts";
 import { Cluster } from "../../../support/cluster.ts";
 import { inNamespace, shell } from "../../../support/in-namespace.ts";
 import {
@@ -34,7 +35,7 @@ async function mountShare(t: TestContext) {
 inNamespace("backups on a share", { file: import.meta.url, tools: ["bindfs"] }, () => {
   it("reports a hung share, and still accepts writes and stops", async (t) => {
     const { source, directory, bindfs } = await mountShare(t);
-    const backup = { directory };
+    const backup = { directory: markBackupDirectory(directory), continuous: false };
     await using cluster = await Cluster.form({ servers: 1, config: { backup } });
     const server = await cluster.leader();
     await until("a snapshot", () => readdirSync(source).some((name) => name.endsWith(".snap")));
@@ -48,7 +49,7 @@ inNamespace("backups on a share", { file: import.meta.url, tools: ["bindfs"] }, 
   it("keeps a server with a new data directory from replacing a missing share", async (t) => {
     const root = createTempDirectory("share");
     t.after(() => removeDirectory(root));
-    const directory = join(root, "backups");
+    const directory = markBackupDirectory(join(root, "backups"));
     const backup = { directory, interval: "1s" };
     await using cluster = await Cluster.form({ servers: 3, config: { backup } });
     const [replaced = assert.fail()] = await cluster.followers();
@@ -63,7 +64,7 @@ inNamespace("backups on a share", { file: import.meta.url, tools: ["bindfs"] }, 
     // A read-only mount keeps an upload that has already begun from adding a file.
     shell(`mount -t tmpfs -o ro tmpfs '${directory}'`);
     replaced.start([`-retry-join=${leader.address}`]);
-    await until("a refusal", () => replaced.process.log().includes("other servers share"));
+    await until("a refusal", () => replaced.process.log().includes("neither backups nor a marker"));
     shell(`umount -l '${directory}'`);
     await cluster.waitForVoters();
     await waitForBackupProblems(leader, /^$/);
@@ -71,14 +72,14 @@ inNamespace("backups on a share", { file: import.meta.url, tools: ["bindfs"] }, 
 
   it("writes nothing under an unmounted share after a restart, until it is accepted", async (t) => {
     const { directory } = await mountShare(t);
-    const backup = { directory, continuous: true };
+    const backup = { directory: markBackupDirectory(directory) };
     await using cluster = await Cluster.form({ servers: 1, config: { backup } });
     const server = await cluster.leader();
     assert.match(await runCommand(server, ["backup", "verify"]), /matches.*\nexit 0/);
     await server.stop();
     shell(`umount -l '${directory}'`);
     server.start();
-    await waitForBackupProblems(server, /lost its marker.*backup init --directory/);
+    await waitForBackupProblems(server, /nor a marker.*backup init --directory/);
     assert.deepEqual(readdirSync(directory), []);
     assert.match(await runCommand(server, ["backup", "init", "--directory"]), /exit 0$/);
     await waitForBackupProblems(server, /^$/);

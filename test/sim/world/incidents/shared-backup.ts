@@ -8,6 +8,7 @@ import { SimProcess } from "../../engine/process.ts";
 import { NO_FAULTS } from "../../fault-profile.ts";
 import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, World } from "../interfaces.ts";
+import { markBackupDirectory } from "../storage/backup-marker.ts";
 import { MARK_KEY, writeMark } from "./marks.ts";
 
 const RULE = "the backup continues";
@@ -30,6 +31,7 @@ export const sharedBackupFeature: Feature = {
     world.mounts.attach({ disk, process }, OPERATOR_MOUNT);
     return {
       ...createBackupHooks(world),
+      prepare: () => markBackupDirectory(world, BACKUP_DIRECTORY),
       setUp: async () => void (await writeMark(world)),
       check: async () => void (await writeMarkToBackup(world)),
     };
@@ -61,7 +63,7 @@ export const expiringBackupsFeature: Feature = {
 export function createBackupHooks({ mounts }: World): FeatureRun {
   return {
     settings: ({ name }) => ({
-      backup: { directory: `/share-${name}/backups`, continuous: true, interval: "30s" },
+      backup: { directory: `/share-${name}/backups`, interval: "30s" },
     }),
     extendPlatform({ agent, process }) {
       const { disk } = mounts.resolve(OPERATOR_MOUNT);

@@ -7,6 +7,7 @@ import { hashState } from "../../../support/state-hash.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import type { Feature, FeatureRun, World, WorldAgent } from "../interfaces.ts";
 import { checkVerification, requestVerification } from "../replicas.ts";
+import { backUpToOwnDisk } from "./backup-marker.ts";
 import {
   backupRetentionFeature,
   checkRetainedStates,
@@ -153,9 +154,7 @@ const lostDisks = defineDisaster(
     const { outcome, output } = await followAdvice(world, random.pick(servers));
     assert.equal(outcome, "done", output);
   },
-  {
-    settings: (agent) => ({ backup: { directory: getBackupDirectory(agent), continuous: true } }),
-  },
+  backUpToOwnDisk("backups"),
 );
 
 /** The backup comes first, because the other disasters would end the epoch that it has followed. */

@@ -66,6 +66,7 @@ export async function createStore(t: Pick<TestContext, "after">, sharedDirectory
     settings: { directory, intervalMs: HOUR_MS, retain: 2 },
     datacenter: "dc1",
     serverId: "s1",
+    isNewCluster: true,
     dataDir: "",
     platform: { ...fixture.platform, files, clock, jobs },
     failures: new Map(),

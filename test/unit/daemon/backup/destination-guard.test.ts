@@ -39,7 +39,7 @@ describe("the guard of a backup destination", () => {
   it("stops a restarted server that leads for the first time, until the share is back", async (t) => {
     const { directory, restart } = await createSite(t);
     renameSync(directory, `${directory}.away`);
-    await assert.rejects(restart("leader"), /lost its marker/);
+    await assert.rejects(restart("leader"), /neither backups nor a marker/);
     assert.equal(existsSync(directory), false);
     renameSync(`${directory}.away`, directory);
     assert.deepEqual(await restart("leader"), []);
@@ -127,11 +127,20 @@ describe("the guard of a backup destination", () => {
     assert.equal(options.failures.get("lost")?.Code, "backup-lost");
   });
 
-  it("notices a marker that is lost before the first snapshot", async () => {
+  it("writes nothing to a directory without backups until it has a marker", async () => {
     const { objects, options } = createMemoryBackups();
     const guard = new DestinationGuard(options);
+    await assert.rejects(guard.requireMounted(), /backup init --directory/);
+    assert.equal(objects.size, 0);
+    objects.set(".kvorum-dc1.marker", Buffer.alloc(0));
+    assert.equal(await guard.requireMounted(), "s1");
+  });
+
+  it("marks the directory of a new cluster only once", async () => {
+    const { objects, options } = createMemoryBackups();
+    const guard = new DestinationGuard({ ...options, isNewCluster: true });
     await guard.requireMounted();
     objects.clear();
-    await assert.rejects(guard.requireMounted(), /lost its marker/);
+    await assert.rejects(guard.requireMounted(), /neither backups nor a marker/);
   });
 });

@@ -55,6 +55,7 @@ function createFixture(t: TestContext) {
       settings: { intervalMs: HOUR_MS, retain: 2 },
       datacenter: "dc1",
       serverId: "s1",
+      isNewCluster: true,
       dataDir: root,
       getEpoch: () => "",
       platform,

@@ -5,6 +5,7 @@ import {
   listVolumeBackups,
   unwrapControlResult,
 } from "../../../../model/workload/index.ts";
+import { authorizeRecovery } from "../../../callers/index.ts";
 import type { BackupStore } from "../../interfaces.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { respondWithList } from "../../responses/list-response.ts";
@@ -36,11 +37,17 @@ export const backupRoutes: readonly Route[] = [
   {
     method: "POST",
     path: "/v1/backup/directory/init",
-    description: "Accept this server's `backup.directory` after it has lost its marker or backups",
+    description: "Accept this server's `backup.directory`, which is new or has lost its backups",
     parameters: [],
     responses: { 200: "The `location` that has a new marker" },
-    async handle(call, { agent, backend }) {
-      await backend.call("Backup.Authorize", { options: getOptions(call) });
+    async handle(call, { agent, backend, callers, config }) {
+      // A new cluster has no leader until its directory has a marker.
+      try {
+        if (config.accessControl)
+          await backend.call("Backup.Authorize", { options: getOptions(call) });
+      } catch (error) {
+        await authorizeRecovery(callers, call.source.origin, error);
+      }
       if (!agent.backupDirectory?.location)
         throw new KvorumError("bad-request", "backup.directory is not set on this agent");
       await agent.backupDirectory.initialize();

@@ -294,6 +294,7 @@ export class RaftEngine {
       log,
       metrics,
       snapshots: storage.snapshots,
+      jobs: options.jobs,
       everyEntries: snapshotEntries ?? SNAPSHOT_THRESHOLD_ENTRIES,
       everyBytes: getLogBudget(options.heapLimitBytes).snapshotBytes,
       isUrgent: () => this.space.isUrgent,

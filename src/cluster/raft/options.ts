@@ -1,4 +1,10 @@
-import type { Clock, Logger, Metrics, RandomSource } from "../../lib/platform/index.ts";
+import type {
+  Clock,
+  JobSupervisor,
+  Logger,
+  Metrics,
+  RandomSource,
+} from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { RaftConfiguration } from "./core/types.ts";
 import type { RaftStorage, RaftTransport, StateMachine } from "./interfaces.ts";
@@ -16,6 +22,7 @@ export interface RaftOptions {
   readonly random: RandomSource;
   readonly log: Logger;
   readonly metrics: Metrics;
+  readonly jobs: JobSupervisor;
   /**
    * Multiplier for Raft's timing. At 1, a tick is 10 ms, the election timeout is 500 to 750 ms,
    * the lease is 200 ms, and a follower rejects vote requests for 250 ms after hearing from the

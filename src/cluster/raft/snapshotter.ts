@@ -1,5 +1,7 @@
 import {
   type Clock,
+  type Job,
+  type JobSupervisor,
   type Logger,
   sleepUnlessAborted,
   TIME_SLICE_MS,
@@ -20,12 +22,16 @@ import {
 import type { RaftMetrics } from "./metrics.ts";
 import { yieldToEventLoop } from "./yield.ts";
 
+/** A background snapshot of a large state pauses often, and can take minutes. */
+const SNAPSHOT_OVERDUE_MS = 10 * 60_000;
+
 export interface SnapshotterOptions {
   readonly clock: Clock;
   readonly machine: StateMachine;
   readonly snapshots: SnapshotStore;
   readonly log: Logger;
   readonly metrics: RaftMetrics;
+  readonly jobs: JobSupervisor;
   readonly everyEntries: number;
   readonly everyBytes: number;
   /** Returns whether space is short, in which case a snapshot is written without pauses. */
@@ -55,6 +61,7 @@ export class Snapshotter {
   /** While set, a background snapshot starts only if memory or disk space runs short. */
   isSuspended = false;
   readonly #options: SnapshotterOptions;
+  readonly #job: Job;
   #running: Promise<SnapshotMeta> | undefined;
   /** Bytes of the commands applied since the latest snapshot. */
   #bytes = 0;
@@ -68,6 +75,11 @@ export class Snapshotter {
 
   constructor(options: SnapshotterOptions) {
     this.#options = options;
+    this.#job = options.jobs.add({
+      name: "Raft snapshot",
+      timeoutMs: SNAPSHOT_OVERDUE_MS,
+      isSuspended: () => this.isSuspended,
+    });
     this.#stateBytes = options.machine.sizeBytes ?? 0;
   }
 
@@ -93,10 +105,11 @@ export class Snapshotter {
     return this.#options.snapshotBytes() + this.#bytes;
   }
 
-  /** Records applied bytes and starts a snapshot when a threshold is reached. */
+  /** Records applied bytes and starts a snapshot at a threshold, or to retry a failed one. */
   applied(bytes: number): void {
     const { appliedIndex, snapshotIndex, snapshotBytes, everyEntries, everyBytes } = this.#options;
     this.#bytes += bytes;
+    if (this.#failure !== undefined) this.start();
     const entries = appliedIndex() - snapshotIndex();
     if (entries < everyEntries && this.#bytes < everyBytes) return;
     const costBytes = Math.min(snapshotBytes(), this.expectedBytes);
@@ -142,6 +155,7 @@ export class Snapshotter {
 
   async stop(): Promise<void> {
     this.#stopped = true;
+    this.#job[Symbol.dispose]();
     await this.#running?.catch(() => {}); // `#run` has already logged the error
   }
 
@@ -158,7 +172,8 @@ export class Snapshotter {
     const [coveredBytes, stateBytes] = [this.#bytes, machine.sizeBytes ?? 0];
     try {
       // The estimate is an upper bound if the state machine does not report its size.
-      const sizeBytes = await this.#write(meta, view, machine.sizeBytes ? expectedBytes : 0);
+      const reservedBytes = machine.sizeBytes ? expectedBytes : 0;
+      const sizeBytes = await this.#job.run(() => this.#write(meta, view, reservedBytes));
       this.#bytes = Math.max(0, this.#bytes - coveredBytes);
       this.#stateBytes = stateBytes;
       this.#failure = undefined;

@@ -373,6 +373,7 @@ async function startRaftNode(
     random: platform.random,
     log: logger,
     metrics: platform.metrics,
+    jobs: platform.jobs,
     raftMultiplier: config.raft.multiplier,
     snapshotEntries: config.raft.snapshotThreshold,
     tailEntries: config.raft.trailingLogs,

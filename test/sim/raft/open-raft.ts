@@ -5,6 +5,7 @@ import {
   type StateMachine,
   startRaft,
 } from "../../../src/cluster/raft/index.ts";
+import { JobSupervisor } from "../../../src/lib/platform/time/jobs.ts";
 import type { NodeId } from "../../../src/lib/util/ids.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
@@ -38,6 +39,7 @@ export function openSimRaft(options: SimRaftOptions): Promise<RaftNode> {
     random,
     log: simLog(scheduler, process).logger.named("raft"),
     metrics: NO_METRICS,
+    jobs: new JobSupervisor(process),
     raftMultiplier: options.raftMultiplier,
     // Otherwise servers that crash every second would never vote.
     maxRaftMultiplier: options.raftMultiplier,

@@ -126,10 +126,11 @@ describe("background jobs [slow]", () => {
   });
 
   it("are each named in the status when they fail or hang on a follower", () =>
-    run({ clients: 0 }, async (bench) => {
+    run({ clients: 0, settings: () => ({ raft_snapshot_threshold: 16 }) }, async (bench) => {
       const { world } = bench;
       const follower = world.servers.findLast((each) => each !== world.leader()) ?? assert.fail();
-      assert.ok((await checkAllJobs(bench, follower)).includes("catalog sync"));
+      const names = await checkAllJobs(bench, follower);
+      for (const name of ["catalog sync", "Raft snapshot"]) assert.ok(names.includes(name), name);
     }));
 
   it("include the backups, if they are configured", () => {
@@ -140,6 +141,12 @@ describe("background jobs [slow]", () => {
         await checkJob(bench, bench.world.getAgent(0), name);
     });
   });
+
+  for (const name of ["retry_join", "retry_join_wan"])
+    it(`include ${name}, while none of its addresses answers`, () =>
+      run({ servers: 1, clients: 0, settings: () => ({ [name]: ["10.0.0.200"] }) }, ({ world }) =>
+        waitForStatus(world, `"${name}" fails on ${world.getAgent(0).name}: 10.0.0.200`),
+      ));
 
   for (const stopped of [2, 3])
     it(`are not overdue during or after an outage of ${stopped} of 3 servers`, () =>

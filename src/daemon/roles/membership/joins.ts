@@ -7,6 +7,7 @@ import {
 } from "../../../cluster/gossip/index.ts";
 import {
   formatAddress,
+  type Job,
   type Logger,
   type Platform,
   RecurringTask,
@@ -76,6 +77,13 @@ export async function startConfiguredJoins({
     // A cluster that has become smaller must not wait for its removed servers.
     countExpectedServers: () =>
       Math.min(config.bootstrapExpect, countConfiguredServers() || Number.POSITIVE_INFINITY),
+    job: platform.jobs.add({
+      name: "retry_join",
+      isPassive: true,
+      // Missing servers explain the failures, and are a problem of their own.
+      isSuspended: () =>
+        countLiveServers(pools.lan) < Math.max(1, config.bootstrapExpect, countConfiguredServers()),
+    }),
     platform,
     logger,
   };
@@ -92,9 +100,11 @@ export async function startConfiguredJoins({
       intervalMs: join.retryIntervalWanMs,
       maxAttempts: join.retryMaxWan,
       countExpectedServers: () => 0,
+      job: platform.jobs.add({ name: "retry_join_wan", isPassive: true }),
     });
     scope.use(floodJoin({ lan: pools.lan, wan, datacenter, platform }));
   }
+  for (const { job } of plans) scope.use(job);
   await Promise.all(plans.map(joinStartupPeers));
   for (const plan of plans) {
     scope.spawn(`join ${plan.label}`, async (signal) => {
@@ -194,6 +204,7 @@ interface GossipJoinOptions {
   readonly maxAttempts: number;
   /** Returns the number of servers to wait for, or 0. */
   readonly countExpectedServers: () => number;
+  readonly job: Job;
   readonly platform: NodePlatform;
   readonly logger: Logger;
 }
@@ -258,11 +269,14 @@ async function joinUntilComplete(plan: GossipJoinOptions, signal: AbortSignal): 
 }
 
 async function joinRetryTargets(
-  { pool, retry, platform, onFound }: GossipJoinOptions,
+  { pool, retry, platform, onFound, job }: GossipJoinOptions,
   signal: AbortSignal,
 ): Promise<JoinAttempt> {
   const attempt = await attemptJoin(pool, retry, platform, signal);
   onFound?.(attempt.found);
+  const lookupErrors = attempt.failedLookups.map(({ lookup, error }) => `${lookup}: ${error}`);
+  if (attempt.joined > 0) job.recordSuccess();
+  else job.recordFailure(lookupErrors.join("; ") || formatJoinErrors(attempt.errors));
   return attempt;
 }
 

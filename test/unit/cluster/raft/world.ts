@@ -9,6 +9,7 @@ import {
   storeEpoch,
 } from "../../../../src/cluster/raft/index.ts";
 import { restoreRaft } from "../../../../src/cluster/raft/restore.ts";
+import { JobSupervisor } from "../../../../src/lib/platform/time/jobs.ts";
 import { asNodeId, type NodeId } from "../../../../src/lib/util/ids.ts";
 import { FakeClock, FakeDisk, ListMachine, RecordingMetrics, SILENT } from "./fakes.ts";
 
@@ -83,6 +84,7 @@ export class World {
       random: this.random,
       log: SILENT,
       metrics,
+      jobs: new JobSupervisor(this.clock),
       raftMultiplier: 1,
       onDiskFailure: (error) => server.failures.push(error),
       ...overrides,

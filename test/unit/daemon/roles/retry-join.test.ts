@@ -3,6 +3,7 @@ import { describe, it, type TestContext } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { buildLanServerTags } from "../../../../src/cluster/gossip/index.ts";
 import { startConfiguredJoins } from "../../../../src/daemon/roles/membership/joins.ts";
+import { JobSupervisor } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { until } from "../../../support/until.ts";
@@ -43,7 +44,13 @@ async function startServer(t: TestContext, names: string[], responding: number, 
   };
   await startConfiguredJoins({
     config: { join: { ...join, lookups: [], ...settings }, bootstrapExpect: 3 },
-    platform: { clock, log: { logger }, web: {}, processes: { run } },
+    platform: {
+      clock,
+      jobs: new JobSupervisor(clock),
+      log: { logger },
+      web: {},
+      processes: { run },
+    },
     pools: { lan },
     scope,
     onExhausted: () => {

@@ -136,8 +136,9 @@ export function omitCredentials(task: TaskSpec): TaskSpec {
 export const LOG_PROBE_NAME_PREFIX = "kvorum-log-defaults-";
 
 /**
- * Returns a task spec without the details that affect no container: the order of its networks, and
- * the labels of named volumes, which an engine ignores once the volume exists.
+ * Returns a task spec without the details that affect no container: the order of its networks, the
+ * tag `latest`, which Docker's client adds on every update, and the labels of named volumes, which
+ * an engine ignores once the volume exists.
  */
 export function omitInertFields(spec: TaskSpec): TaskSpec {
   const Networks = (spec.Networks ?? []).toSorted(({ Target: a = "" }, { Target: b = "" }) =>
@@ -145,6 +146,7 @@ export function omitInertFields(spec: TaskSpec): TaskSpec {
   );
   return mapTaskContainers({ ...spec, Networks }, ({ Mounts = [], ...container }) => ({
     ...container,
+    ...(container.Image && { Image: container.Image.replace(/:latest$/, "") }),
     Mounts: Mounts.map((mount) =>
       mount.Type === "volume" && mount.Source
         ? { ...mount, VolumeOptions: { ...mount.VolumeOptions, Labels: {} } }

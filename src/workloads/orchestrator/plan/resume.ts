@@ -1,19 +1,63 @@
-import { differsOnlyInFiles, type TaskRow } from "../../../model/workload/index.ts";
-import type { ServiceDraft } from "./draft.ts";
+// Chooses the container whose files a task starts with, where docker compose would start the same
+// container again.
+
+import {
+  differsOnlyInFiles,
+  getDriverCapability,
+  isComposeTask,
+  type TaskRow,
+} from "../../../model/workload/index.ts";
 import { hasTaskEverStarted } from "./liveness.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
-import { staysInRevision } from "./updates/revision-sizes.ts";
+import { isTaskTerminal } from "./states.ts";
+import { haveSameWorkload } from "./updates/spec-changes.ts";
 
 /**
- * Returns the task whose files the slot's next task should start with. This is the last task that
- * has run, if a user stopped it and the next task has the same revision. Edits of delivered
- * files do not count, because they stand for bind mounts.
+ * Returns the task whose files `next` should start with. This is the last task of its revision, if
+ * that is resumable. Edits of delivered files do not count, because they stand for bind mounts.
  */
-export function findResumedTask(draft: ServiceDraft, slot: SlotTaskList): TaskRow | undefined {
-  if (!slot.some(({ isResumable }) => isResumable)) return undefined;
-  const last = slot.find(hasTaskEverStarted);
-  if (last?.isResumable !== true || last.desiredState === "remove") return undefined;
-  const isUnchanged =
-    staysInRevision(draft, last) || differsOnlyInFiles(last.spec, draft.view.taskSpec);
-  return isUnchanged ? last : undefined;
+export function findResumedTask(slot: SlotTaskList, next: TaskRow): TaskRow | undefined {
+  // An update can return to a revision whose last task crashed long ago.
+  const isUpdate = next.reason?.by === "update" || next.reason?.by === "rollback";
+  const resumable = listResumableTasks(slot).filter((task) => task.isResumable || !isUpdate);
+  if (resumable.length === 0) return undefined;
+  const [last] = slot
+    .filter(hasOwnFiles)
+    .filter(({ spec }) => haveSameWorkload(spec, next.spec) || differsOnlyInFiles(spec, next.spec))
+    .sort((a, b) => getStopIndex(b) - getStopIndex(a));
+  return resumable.find((task) => task === last);
+}
+
+/**
+ * Lists the tasks that a user has stopped or that have crashed, and that no task has followed yet.
+ * During a rollout, a slot can have one of each revision.
+ */
+export function listResumableTasks(slot: SlotTaskList): SlotTaskList {
+  const ended = slot.filter((task) => task.isResumable === true || hasCrashed(task));
+  if (ended.length === 0) return ended;
+  const lastStartIndex = slot.find(hasOwnFiles)?.createIndex ?? 0;
+  return ended.filter(
+    (task) =>
+      task.desiredState !== "remove" && hasOwnFiles(task) && getStopIndex(task) >= lastStartIndex,
+  );
+}
+
+/** Reports whether the container of a Compose replica has exited, and its policy restarts it. */
+function hasCrashed(task: TaskRow): boolean {
+  const { reason, status, jobIteration } = task;
+  const hasExited = status.state === "failed" || status.state === "complete";
+  if (!hasExited || reason?.kind !== "stopped" || reason.by !== "restart") return false;
+  const isReplica = isComposeTask(task) && jobIteration === undefined;
+  return isReplica && getDriverCapability(task) === "containers";
+}
+
+/** A task that has failed without a container leaves the files with the task that it resumed. */
+function hasOwnFiles(task: TaskRow): boolean {
+  const { startedAt, containerId } = task.status;
+  const lacksContainer = isTaskTerminal(task) && startedAt === undefined && containerId === "";
+  return hasTaskEverStarted(task) && !lacksContainer;
+}
+
+function getStopIndex({ reason }: TaskRow): number {
+  return (reason?.kind === "stopped" ? reason.index : undefined) ?? Number.MAX_SAFE_INTEGER;
 }

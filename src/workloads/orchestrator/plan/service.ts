@@ -18,7 +18,7 @@ import { getJobSchedule, planScheduledJobRun } from "./placement/schedule.ts";
 import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts, releaseUnfilledSlots } from "./restart.ts";
-import { findResumedTask } from "./resume.ts";
+import { listResumableTasks } from "./resume.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { chooseRoles } from "./slots.ts";
 import {
@@ -134,7 +134,7 @@ function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
       ? slot.find(({ desiredState }) => desiredState !== "remove")
       : undefined;
     const results = listRunResults(slot, openRuns);
-    const resumed = findResumedTask(draft, slot);
+    const resumable = listResumableTasks(slot);
     const hasNewTask = slot.some(({ modifyIndex }) => modifyIndex === 0);
     // A full store admits a replacement only if the slot has one task, so delete its history.
     const needsRoom = isRefused && hasNewTask;
@@ -144,8 +144,8 @@ function reapTasks(draft: ServiceDraft, openRuns: readonly number[]): void {
     let retained = iteration === undefined ? slot.filter(isTaskLive).length : 0;
     for (const task of slot) {
       const isOfRun = iteration !== undefined && task.jobIteration === iteration;
-      if ((isOfRun && task.status.state === "complete") || task === last || task === resumed)
-        continue;
+      if ((isOfRun && task.status.state === "complete") || task === last) continue;
+      if (resumable.includes(task)) continue;
       if (shouldTaskRun(task) && !(isTaskTerminal(task) && task.jobIteration !== iteration))
         continue;
       if (!isFinal(draft, task, now) || holdsEarlierRevision(draft, task, slot)) continue;

@@ -153,8 +153,6 @@ export class Comparison {
         await this.#compose.startContainer(replica.id);
         return true;
       });
-      // Difference: a restart after a failure creates a new container.
-      this.#exempt.add(`${getService(replica)} files`);
     }
     await waitForReplicas(
       this.#compose,

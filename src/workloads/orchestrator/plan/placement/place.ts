@@ -341,7 +341,7 @@ function* placeGroup(
       draft.scheduleReplan(draft.context.now);
       continue;
     }
-    const resumed = findResumedTask(draft, draft.slot(getSlotKey(task)));
+    const resumed = findResumedTask(draft.slot(getSlotKey(task)), task);
     const isResuming = resumed !== undefined && draft.getFitness(resumed).kind === "good";
     // The files of the stopped task are final only once it has ended.
     if (isResuming && !isTaskTerminal(resumed)) continue;
@@ -511,7 +511,7 @@ function assign(
   const { now, index } = draft.context;
   const by = task.reason?.by ?? "scheduler";
   const { errorCode: _errorCode, ...status } = task.status;
-  const resumed = findResumedTask(draft, draft.slot(getSlotKey(task)));
+  const resumed = findResumedTask(draft.slot(getSlotKey(task)), task);
   const deletions = listEmptyStartWarnings(draft, task, host.node);
   const message = joinExplanations([readMessage(task.reason), warning, ...deletions]);
   draft.put({

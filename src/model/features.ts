@@ -62,6 +62,10 @@ const FEATURES = {
       "nodes/wasManager": "keep",
     },
   },
+  "one run for each due time": {
+    since: 11,
+    storedFields: { "services/job.dueTimes": "keep" },
+  },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export function hasFeature(logVersion: number, name: keyof typeof FEATURES): boolean {

@@ -52,6 +52,28 @@ export function getScheduleBaseTime(lastRunAt: number, now: number): number {
 }
 
 /**
+ * Returns the latest time of a schedule that is later than `after` and not later than `now`, or
+ * `undefined` if there is none. `getNext` returns the schedule's first time after its argument.
+ */
+export function findLatestDueTime(
+  getNext: (after: number) => number,
+  after: number,
+  now: number,
+): number | undefined {
+  const first = getNext(after);
+  if (first > now) return undefined;
+  if (getNext(first) > now) return first;
+  // Binary search, since a suspended job may have missed many thousands of runs.
+  let low = first;
+  for (let high = now; high - low > 1000; ) {
+    const middle = Math.floor((low + high) / 2);
+    if (getNext(middle) <= now) low = middle;
+    else high = middle;
+  }
+  return getNext(low);
+}
+
+/**
  * Returns the time from which to count a period whose end cannot be undone, such as a job's
  * deadline. If the clock has jumped since the period began, the period starts again at the jump.
  */

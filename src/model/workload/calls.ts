@@ -12,12 +12,7 @@ import type {
   VolumeRow,
 } from "./rows.ts";
 import type { Labels } from "./spec.ts";
-import type {
-  EmptyVolumesReport,
-  VolumeDirectoryReport,
-  VolumeRequest,
-  VolumeVerdict,
-} from "./volume-records.ts";
+import type { VolumeDirectoryReport, VolumeRequest, VolumeVerdict } from "./volume-records.ts";
 
 /** A cluster-level Docker Engine API request, which an agent forwards to the leader. */
 export interface EngineRequest {
@@ -165,7 +160,6 @@ export interface NodeReport {
   readonly inventory?: VolumeInventory | undefined;
   readonly volumeRequest?: VolumeRequest | undefined;
   readonly volumeDirectory?: VolumeDirectoryReport | undefined;
-  readonly emptyVolumes?: EmptyVolumesReport | undefined;
   readonly volumeSizes?:
     | readonly { readonly localName: string; readonly bytes: number }[]
     | undefined;

@@ -96,7 +96,6 @@ const nodeReport = record<NodeReport>({
     }),
   ),
   volumeDirectory: optional(record({ volumeId: stringSchema, directoryId: stringSchema })),
-  emptyVolumes: optional(record({ taskId: stringSchema, localNames: list(stringSchema) })),
   volumeSizes: optional(list(record({ localName: stringSchema, bytes: finiteNumberSchema }))),
   restartsRestoredTasks: optional(booleanSchema),
   // The schema accepts any string as the task state, because the handler validates it.

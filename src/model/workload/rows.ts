@@ -348,6 +348,8 @@ export interface JobRun {
    * still active.
    */
   readonly skippedAt?: number;
+  /** For a scheduled job: the latest due times that have had their run, in ascending order. */
+  readonly dueTimes?: readonly number[];
   /**
    * The number of completions that this run requires. This field is set only if a user edited the
    * spec and the edit did not start a new run.

@@ -198,3 +198,8 @@ function parseReplicaBound(text: string): ParsedLabel<number> {
   const value = /^\s*\d{1,9}\s*$/.test(text) ? Number(text) : 0;
   return value > 0 ? { value } : { error: "expected a number of replicas, at least 1" };
 }
+
+/** Reports whether the labels of a job make it run at set times. */
+export function hasSchedule(labels: Labels): boolean {
+  return (labels[SERVICE_OPTION_LABELS.schedule] ?? "") !== "";
+}

@@ -54,6 +54,19 @@ export function hasComposeStorage({ spec }: Pick<ServiceRow, "spec">): boolean {
   return isCompose && !getServiceView(spec).isGlobal && !optsOutOfVolumes(spec.Labels);
 }
 
+/**
+ * Reports whether a slot's next task gets the anonymous volumes of its last one. A job must mount
+ * one itself, because it often borrows the image of a database for the tools in it.
+ */
+export function hasLastingAnonymousVolumes({ spec }: Pick<ServiceRow, "spec">): boolean {
+  if (!hasComposeStorage({ spec }) || isOneOff(spec)) return false;
+  const { isJob, task } = getServiceView(spec);
+  return (
+    !isJob ||
+    task.storage.some((one) => one.kind === "anonymous" && !isMountExempt(spec.Labels, one.mount))
+  );
+}
+
 function optsOutOfVolumes(labels: ServiceRow["spec"]["Labels"]): boolean {
   return (getServiceOptions(labels).volumes ?? "data") !== "data";
 }

@@ -31,12 +31,6 @@ export interface VolumeDirectoryReport {
   readonly directoryId: string;
 }
 
-/** A node's report of the anonymous volumes in which a job's task has left no file. */
-export interface EmptyVolumesReport {
-  readonly taskId: string;
-  readonly localNames: readonly string[];
-}
-
 export type VolumeVerdict =
   | { readonly kind: "granted" }
   /** The volume has had data, so the node must not create it. */

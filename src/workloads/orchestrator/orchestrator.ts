@@ -29,7 +29,6 @@ import {
   handleControlRequest,
   judgeVolumeRequest,
   recordVolumeDirectory,
-  releaseEmptySlot,
 } from "./control/index.ts";
 import { ControllerManager } from "./controllers.ts";
 import { DeliveryBroker } from "./delivery-broker.ts";
@@ -73,17 +72,8 @@ const loadRegistry = () => import("./kubernetes/registry/index.ts");
 /** Answers the questions in a node's report. */
 async function answerReport(
   context: OrchestratorContext,
-  {
-    nodeId,
-    inventory,
-    volumeRequest,
-    volumeDirectory,
-    unhealthyTask,
-    images,
-    emptyVolumes,
-  }: NodeReport,
+  { nodeId, inventory, volumeRequest, volumeDirectory, unhealthyTask, images }: NodeReport,
 ): Promise<NodeReportResult> {
-  if (emptyVolumes) await releaseEmptySlot(context, nodeId, emptyVolumes);
   if (volumeDirectory) await recordVolumeDirectory(context, nodeId, volumeDirectory);
   const search = images && findUnusedImages(context.view(), images);
   return {

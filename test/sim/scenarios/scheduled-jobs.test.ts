@@ -12,6 +12,7 @@ import { Webhook } from "./webhook.ts";
 const WITHIN_MS = 150_000;
 const FAILING = "service/shop_report/failing";
 const BLOCKED = "service/shop_report/schedule-blocked";
+const NAMED_VOLUME = ["state:/data"];
 
 interface Run {
   readonly container: SimContainer;
@@ -41,16 +42,19 @@ class Site {
     assert.equal(await user.run("command", operation), "ok");
   }
 
-  up(more: Readonly<Record<string, string>> = {}): Promise<void> {
+  up(more: Readonly<Record<string, string>> = {}, volumes: readonly string[] = []): Promise<void> {
     const labels = { "kvorum.schedule": "* * * * *", ...more };
     const deploy = {
       mode: "replicated-job",
       labels,
       placement: { constraints: ["node.hostname!=s1"] },
     };
-    const report = { image: "sim/database:1", environment: ["JOB=1"], restart: "no", deploy };
+    const report = { image: "sim/database:1", environment: ["JOB=1"], volumes, deploy };
     return this.run((connection) =>
-      new this.#modules.ComposeClient(connection).up("shop", { services: { report } }),
+      new this.#modules.ComposeClient(connection).up("shop", {
+        services: { report },
+        volumes: { state: {} },
+      }),
     );
   }
 
@@ -96,13 +100,7 @@ class Site {
     const run = await this.nextRun();
     getContents(run).push(...records);
     run.container.exit(0);
-    const isReleased = () =>
-      this.#store
-        .list("services")
-        .value.flatMap(({ volumeBindings = {} }) => Object.values(volumeBindings))
-        .every(({ nodeId }) => nodeId === "");
     await expectWithin(this.#world, WITHIN_MS, () => this.#hasState(run, "complete"));
-    if (getContents(run).length === 0) await expectWithin(this.#world, WITHIN_MS, isReleased);
     return run;
   }
 }
@@ -150,40 +148,37 @@ describe("a scheduled Compose job [slow]", () => {
       assert.equal(web.list(FAILING), "+-");
     }));
 
-  it("leaves a node that is down if its volume is empty, and waits for one with data", () =>
+  for (const [origin, volumes] of [
+    ["image", []],
+    ["file", ["/data"]],
+  ] as const)
+    it(`gets new anonymous volumes on any node, if its ${origin} declares them`, () =>
+      runSite(async (site) => {
+        await site.up({}, volumes);
+        await site.completeRun("state");
+        const second = await site.nextRun();
+        assert.deepEqual(getContents(second), []);
+        second.agent.crash(true);
+        assert.notEqual((await site.completeRun()).agent, second.agent);
+      }));
+
+  it("waits for the node of its named volume", () =>
     runSite(async (site, { world }) => {
-      await site.up();
-      const first = await site.completeRun();
-      first.agent.crash(true);
-      const second = await site.completeRun("state");
-      assert.notEqual(second.agent, first.agent);
-      first.agent.start();
-      second.agent.crash(true);
+      await site.up({}, NAMED_VOLUME);
+      const { agent } = await site.completeRun("state");
+      agent.crash(true);
       await world.scheduler.sleep(WITHIN_MS);
       assert.equal(site.hasNewRun, false);
-      second.agent.start();
+      agent.start();
       assert.deepEqual(getContents(await site.completeRun()), ["state"]);
       await site.down();
-      await site.up();
-      assert.deepEqual(getContents(await site.nextRun()), ["state"]);
-    }));
-
-  it("waits for a node that fails during a run, although earlier runs left nothing", () =>
-    runSite(async (site, { world }) => {
-      await site.up();
-      await site.completeRun();
-      const run = await site.nextRun();
-      getContents(run).push("state");
-      run.agent.crash(true);
-      await world.scheduler.sleep(WITHIN_MS);
-      assert.equal(site.hasNewRun, false);
-      run.agent.start();
+      await site.up({}, NAMED_VOLUME);
       assert.deepEqual(getContents(await site.nextRun()), ["state"]);
     }));
 
   it("keeps data that it wrote after the snapshot that is restored", () =>
     runSite(async (site, { world, api }) => {
-      await site.up();
+      await site.up({}, NAMED_VOLUME);
       await site.completeRun();
       const { body: archive } = await api.send("GET", "snapshot");
       const { agent } = await site.completeRun("state");
@@ -196,7 +191,7 @@ describe("a scheduled Compose job [slow]", () => {
       assert.deepEqual(getContents(await site.nextRun()), ["state"]);
     }));
 
-  it("is not held up by the empty volumes that it has left on several nodes", () =>
+  it("is not held up by having run on several nodes", () =>
     runSite(async (site, { modules }) => {
       await site.up();
       const first = await site.completeRun();

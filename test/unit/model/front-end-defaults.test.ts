@@ -5,6 +5,9 @@ import {
   type ServiceSpec,
   type UpdateStrategy,
 } from "../../../src/model/workload/index.ts";
+import { decodeGoJson } from "../../../src/workloads/api/docker/swarm/schemas/go-schema.ts";
+import { serviceSpecGoSchema } from "../../../src/workloads/api/docker/swarm/schemas/service.ts";
+import { normalizeServiceSpec } from "../../../src/workloads/api/docker/swarm/services/spec.ts";
 import { app, getSpec, readCompose, readStack } from "../workloads/api/compose/support.ts";
 import {
   buildTemplate,
@@ -40,6 +43,27 @@ describe("the defaults of a front end", () => {
     assert.equal(
       summarize(getSpec(await readCompose(app()))),
       "replicated | batches of 1, start-first, pause | new-task | on-failure",
+    );
+  });
+
+  it("give a scheduled run one attempt, unless the job has a restart policy", async () => {
+    const Labels = { "kvorum.schedule": "@daily" };
+    const deploy = `deploy: { mode: replicated-job, labels: ${JSON.stringify(Labels)} }`;
+    const readService = (RestartPolicy: { MaxAttempts: number } | null): ServiceSpec => {
+      const TaskTemplate = { ContainerSpec: { Image: "app" }, RestartPolicy };
+      const body = { Labels, Mode: { GlobalJob: {} }, TaskTemplate };
+      return normalizeServiceSpec(decodeGoJson(serviceSpecGoSchema, body).value);
+    };
+    const specs = [
+      getSpec(await readCompose(app(deploy))),
+      getSpec(await readStack(app(deploy))),
+      readService(null),
+      getSpec(await readCompose(app(deploy, "restart: on-failure"))),
+      readService({ MaxAttempts: 2 }),
+    ];
+    assert.deepEqual(
+      specs.map((spec) => getServiceView(spec).task.restart.replacement.condition),
+      ["never", "never", "never", "on-failure", "always"],
     );
   });
 

@@ -294,8 +294,6 @@ export interface TaskDriver extends TaskLifecycle {
   describe?(work: ContainerAssignment): Promise<TaskRuntimeInfo | undefined>;
   /** Returns the last bytes of the file at `ExitOutput.Path`, if the driver has mounted one. */
   readExitOutput?(work: ContainerAssignment, maxBytes: number): Promise<Buffer | undefined>;
-  /** Returns the anonymous volumes of its slot in which a task that has ended left no file. */
-  listEmptyVolumes?(task: TaskRow, signal: AbortSignal): Promise<readonly string[]>;
   /** Removes the container and the logs of a run that is not in progress. */
   removeRun(work: ContainerAssignment): Promise<void>;
   /** Streams the logs of a task, or of one run, in batches, oldest first. */

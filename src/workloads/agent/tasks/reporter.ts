@@ -8,7 +8,6 @@ import {
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import type {
-  EmptyVolumesReport,
   NodeDescription,
   RemovalFailures,
   TaskStatus,
@@ -39,7 +38,6 @@ export interface TaskStatusReporterOptions {
 export class TaskStatusReporter {
   readonly #options: TaskStatusReporterOptions;
   readonly #statuses = new Map<string, TaskStatus>();
-  readonly #emptyVolumes = new Map<string, EmptyVolumesReport>();
   readonly #job: Job;
   #description: NodeDescription | undefined;
   #sending = false;
@@ -67,12 +65,6 @@ export class TaskStatusReporter {
     this.#scheduleSend(0);
   }
 
-  /** Reports a task's empty volumes after its final status, without a retry. */
-  emptyVolumes(report: EmptyVolumesReport): void {
-    this.#emptyVolumes.set(report.taskId, report);
-    this.#scheduleSend(0);
-  }
-
   /** Reports lasting failures without a retry, because the caller repeats them periodically. */
   removalFailures(removalFailures: RemovalFailures | undefined): void {
     const { port, nodeId } = this.#options;
@@ -82,11 +74,10 @@ export class TaskStatusReporter {
   /** Drops a task's pending status. */
   forget(taskId: string): void {
     this.#statuses.delete(taskId);
-    this.#emptyVolumes.delete(taskId);
   }
 
   get #hasWork(): boolean {
-    return this.#statuses.size + this.#emptyVolumes.size > 0 || this.#description !== undefined;
+    return this.#statuses.size > 0 || this.#description !== undefined;
   }
 
   #scheduleSend(ms: number): void {
@@ -106,14 +97,11 @@ export class TaskStatusReporter {
     while (!signal.aborted && this.#hasWork) {
       const description = this.#description;
       const statuses = [...this.#statuses].slice(0, MAX_STATUSES_PER_REPORT);
-      const [emptyVolumes] = this.#statuses.size === 0 ? this.#emptyVolumes.values() : [];
-      if (emptyVolumes) this.#emptyVolumes.delete(emptyVolumes.taskId);
       try {
         await this.#job.run(() =>
           port.report({
             nodeId,
             description,
-            ...(emptyVolumes && { emptyVolumes }),
             restartsRestoredTasks: true,
             statuses: statuses.map(([taskId, status]) => ({ taskId, status })),
           }),

@@ -308,23 +308,6 @@ export class TaskManager {
     else if (state === "running") outcomes.forget(id);
   }
 
-  /** Tells the leader which anonymous volumes a job has left empty, so that they do not pin it. */
-  #reportEmptyVolumes({ work, status }: TaskController): void {
-    const { getDriver, reporter, logger } = this.#options;
-    if (work.task.jobIteration === undefined || work.task.keepsAnonymousVolumes !== true) return;
-    if (!isTerminalTaskState(status.state) || status.containerId === "") return;
-    const task = { ...work.task, status };
-    getDriver(task)
-      .listEmptyVolumes?.(task, this.#scope.signal)
-      .then((localNames) => {
-        if (localNames.length > 0) reporter.emptyVolumes({ taskId: task.id, localNames });
-      })
-      .catch((error: unknown) => {
-        crashOnBug(error);
-        logger.debug("Failed to check the anonymous volumes of a job", { task: task.id, error });
-      });
-  }
-
   /** Calls `onPorts`. A task that is being removed keeps its ports until it has stopped. */
   #announcePorts(): void {
     const assigned = [...this.#running.values()].map(({ controller }) => controller);
@@ -416,7 +399,6 @@ export class TaskManager {
         // A restore may have assigned the task again, and its new run must not appear to end.
         if (this.#removing.get(task.id) !== controller)
           reporter.status(task.id, toReportedStatus(controller));
-        this.#reportEmptyVolumes(controller);
       },
     });
     return controller;

@@ -17,6 +17,5 @@ export { findSecretOrConfig } from "./secrets-configs.ts";
 export { listFileReferences } from "./services/dependencies.ts";
 export { DEFAULT_SWARM_SPEC, listIgnoredSwarmSettings } from "./swarm-spec.ts";
 export type { PrivilegeCheck } from "./transaction.ts";
-export { releaseEmptySlot } from "./volumes/empty-volumes.ts";
 export { judgeVolumeRequest, recordVolumeDirectory } from "./volumes/grants.ts";
 export { iterateServiceVolumes, listBoundSlots } from "./volumes/references.ts";

@@ -41,7 +41,8 @@ export function listWaitingRuns(
  */
 export function buildNextRun(service: ServiceRow, tasks: readonly TaskRow[], at: number): JobRun {
   const mayOverlap = getServiceView(service.spec).options.overlap === "allow";
-  const run = { iteration: (service.job?.iteration ?? 0) + 1, startedAt: at };
+  const { iteration = 0, dueTimes } = service.job ?? {};
+  const run = { iteration: iteration + 1, startedAt: at, ...(dueTimes && { dueTimes }) };
   return withEarlierRuns(run, mayOverlap ? listWaitingRuns(service, tasks) : []);
 }
 

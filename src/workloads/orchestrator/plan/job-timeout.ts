@@ -1,6 +1,7 @@
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { getPeriodStart } from "../../../lib/util/wall-time.ts";
 import { explain } from "../../../model/index.ts";
+import { getObservedDeadline } from "./deadline.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isIncomplete, listRecordedRuns, type RecordedRun } from "./job-history.ts";
 import { withEarlierRuns } from "./job-runs.ts";
@@ -17,7 +18,8 @@ export function enforceRunTimeout(draft: ServiceDraft): void {
   const tasks = draft.slots().flatMap(([, slot]) => slot);
   for (const run of listRecordedRuns(draft.service, tasks)) {
     if (run.result !== "active") continue;
-    const deadline = getPeriodStart(run.startedAt, now, findLastClockJump?.()) + runTimeoutMs;
+    const since = getPeriodStart(run.startedAt, now, findLastClockJump?.());
+    const deadline = getObservedDeadline(draft.context, since, runTimeoutMs);
     if (deadline > now) draft.scheduleReplan(deadline);
     else failRun(draft, run, runTimeoutMs);
   }

@@ -41,7 +41,7 @@ class JobSwarm extends FakeSwarm {
   /** Makes the next run due, by dating the last one back. */
   async triggerSchedule(): Promise<void> {
     const row = this.service("job");
-    const { skippedAt: _, ...job } = row.job ?? { iteration: 0 };
+    const { skippedAt: _, dueTimes: _served, ...job } = row.job ?? { iteration: 0 };
     const startedAt = this.clock.wall() - DAY_MS;
     this.putService({ ...row, job: { ...job, startedAt } });
     await this.run(500);

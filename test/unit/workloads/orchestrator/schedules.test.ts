@@ -196,6 +196,38 @@ describe("the runs of a scheduled job [slow]", () => {
     assert.match((await site.results()) ?? "", /timed-out$/);
   });
 
+  /** Gives the leadership to a server whose clock is 15 minutes ahead, and back after 15 s. */
+  async function electLeaderAhead(site: Site): Promise<void> {
+    for (const offsetMs of [15 * MINUTE_MS, -15 * MINUTE_MS]) {
+      site.swarm.clock.wallOffsetMs += offsetMs;
+      site.swarm.electLeader();
+      await site.wait(15_000);
+    }
+  }
+
+  it("do not time out under a new leader whose clock is ahead", async () => {
+    await using site = await Site.start({ labels: { [TIMEOUT]: "10m" } });
+    site.outcome = undefined;
+    await site.nextMinute();
+    await electLeaderAhead(site);
+    assert.equal(await site.results(), "active");
+    await site.wait(10 * MINUTE_MS);
+    assert.match((await site.results()) ?? "", /timed-out$/);
+  });
+
+  for (const [schedule, dueTimes] of [
+    ["8 0 * * *", 1],
+    ["*/4 * * * *", 5],
+  ] as const)
+    it(`are one for each time of ${schedule}, although a leader was ahead`, async () => {
+      await using site = await Site.start({ labels: { "kvorum.schedule": schedule } });
+      await site.nextMinute();
+      await electLeaderAhead(site);
+      assert.equal(site.swarm.service("job").job?.iteration, 1);
+      await site.wait(20 * MINUTE_MS);
+      assert.equal(site.swarm.service("job").job?.iteration, dueTimes);
+    });
+
   it("are a problem if one loses its node and may not be repeated", async () => {
     await using site = await Site.start({});
     site.outcome = undefined;

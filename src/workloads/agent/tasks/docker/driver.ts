@@ -60,7 +60,6 @@ import { VolumeDataGuard } from "./data/data-guard.ts";
 import type { VolumeDiskChecker } from "./data/disk-check.ts";
 import { createContainerOnData } from "./data/required-volumes.ts";
 import type { VolumeRequestSender } from "./data/volume-grants.ts";
-import { listEmptyAnonymousVolumes } from "./empty-volumes.ts";
 import { wasStoppedByEngine } from "./engine-restart.ts";
 import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
 import { ContainerCommandRunner } from "./exec.ts";
@@ -381,10 +380,6 @@ export class DockerTaskDriver implements TaskDriver {
     const size = (await hostFiles.size(path)) ?? 0;
     const length = Math.min(size, maxBytes);
     return size === 0 ? undefined : hostFiles.readAt(path, size - length, length);
-  }
-
-  listEmptyVolumes(task: TaskRow, signal: AbortSignal): Promise<readonly string[]> {
-    return listEmptyAnonymousVolumes(this.#engine, task, signal);
   }
 
   async removeRun(work: ContainerAssignment): Promise<void> {

@@ -72,8 +72,9 @@ export class AnonymousVolumeTracker {
 
 /** Reports whether a task of a Compose service leaves its anonymous volumes to Docker. */
 export function mountsDockerVolumes(task: TaskRow): boolean {
-  // The volumes of `compose run --rm` are deleted with its container.
-  if (task.serviceLabels[ONE_OFF_LABEL] === "remove") return false;
+  // The volumes of a job are deleted with its container, except after `compose run` without `--rm`.
+  const oneOff = task.serviceLabels[ONE_OFF_LABEL];
+  if (oneOff === undefined ? task.jobIteration !== undefined : oneOff === "remove") return false;
   return isComposeTask(task) && task.slot > 0 && task.keepsAnonymousVolumes !== true;
 }
 

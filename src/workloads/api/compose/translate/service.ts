@@ -1,11 +1,16 @@
 import { getOwnEntry, omitEmpty } from "../../../../lib/util/objects.ts";
 import {
   EXPOSED_PORTS_LABEL,
+  getServiceOptions,
+  getTaskView,
+  hasSchedule,
   isRestrictingRouteLabel,
+  type Labels,
   type PortConfig,
   parseOptionLabel,
   type RestartPolicy,
   ROUTE_LABEL,
+  SERVICE_OPTION_LABELS,
   type ServiceDependency,
   type ServiceMode,
   type ServiceSpec,
@@ -73,6 +78,7 @@ export async function buildServiceSpec(
     Labels: {
       ...withProjectLabel(project, getServiceLabels(context)),
       ...resolveRouteSecrets(context, names),
+      ...(isCompose && isScheduledJob(context) && exemptAnonymousVolumes(context, task)),
       [STACK_IMAGE_LABEL]: getImageName(project, key, service),
       ...(isCompose ? { [STACK_SERVICE_LABEL]: key } : {}),
       ...omitEmpty({ [EXPOSED_PORTS_LABEL]: isSidecar(context) ? "" : service.expose?.join(",") }),
@@ -86,6 +92,16 @@ export async function buildServiceSpec(
       DependsOn: buildDependencies(context),
     }),
   };
+}
+
+/** Returns the label that gives each task new anonymous volumes, on whichever node it runs. */
+function exemptAnonymousVolumes(context: ServiceTranslationContext, task: TaskSpec): Labels {
+  const targets = getTaskView(task).storage.flatMap((one) =>
+    one.kind === "anonymous" ? (one.mount.Target ?? []) : [],
+  );
+  if (targets.length === 0) return {};
+  const { sharedMounts = [] } = getServiceOptions(getServiceLabels(context));
+  return { [SERVICE_OPTION_LABELS.sharedMounts]: [...sharedMounts, ...targets].join(",") };
 }
 
 function warnAboutMisplacedLabels(context: ServiceTranslationContext): void {
@@ -223,6 +239,10 @@ function chooseSetting(
   return deployValue ?? value;
 }
 
+function isScheduledJob(context: ServiceTranslationContext): boolean {
+  return isOneShot(context) && hasSchedule(getServiceLabels(context));
+}
+
 function buildServiceMode(
   context: ServiceTranslationContext,
   scale: number | undefined,
@@ -315,7 +335,8 @@ function buildRestartPolicy(context: ServiceTranslationContext): RestartPolicy |
 }
 
 function getDefaultCondition(context: ServiceTranslationContext): RestartPolicy["Condition"] {
-  if (isOneShot(context) && !context.service.deploy?.mode?.endsWith("-job")) return "none";
+  const hasJobMode = context.service.deploy?.mode?.endsWith("-job") === true;
+  if (isScheduledJob(context) || (isOneShot(context) && !hasJobMode)) return "none";
   // Default to `on-failure`. With docker compose's default of `none`, a task on a failed node would
   // never be replaced.
   return context.project.dialect === "compose" ? "on-failure" : undefined;

@@ -1,5 +1,5 @@
 import { crashOnBug } from "../../../../lib/util/assert.ts";
-import { getScheduleBaseTime } from "../../../../lib/util/wall-time.ts";
+import { findLatestDueTime, getScheduleBaseTime } from "../../../../lib/util/wall-time.ts";
 import {
   type CronJob,
   formatTime,
@@ -123,21 +123,14 @@ function findDueTime(
     MAX_CRON_LOOKBACK_MS,
     (spec.startingDeadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000,
   );
-  let low = Math.max(
+  const after = Math.max(
     getScheduleBaseTime(
       parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp),
       pass.now,
     ),
     pass.now - lookbackMs,
   );
-  if (getNext(low) > pass.now) return undefined;
-  // Binary search, since a suspended CronJob may have missed many thousands of runs.
-  for (let high = pass.now; high - low > 1000; ) {
-    const middle = Math.floor((low + high) / 2);
-    if (getNext(middle) <= pass.now) low = middle;
-    else high = middle;
-  }
-  return getNext(low);
+  return findLatestDueTime(getNext, after, pass.now);
 }
 
 function* createJob(

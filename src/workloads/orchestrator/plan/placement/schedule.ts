@@ -1,4 +1,4 @@
-import { getScheduleBaseTime } from "../../../../lib/util/wall-time.ts";
+import { findLatestDueTime, getScheduleBaseTime } from "../../../../lib/util/wall-time.ts";
 import { getServiceView, type ServiceRow, type TaskRow } from "../../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { buildNextRun, listWaitingRuns } from "../job-runs.ts";
@@ -9,6 +9,9 @@ import { isTaskLive } from "../states.ts";
  * the cluster.
  */
 export const MAX_CONCURRENT_JOB_RUNS = 10;
+
+/** Number of due times that a job remembers. A leader whose clock is ahead uses them up early. */
+const MAX_DUE_TIMES = 16;
 
 interface Schedule {
   readonly scheduled: boolean;
@@ -24,25 +27,29 @@ export function getJobSchedule({ spec }: Pick<ServiceRow, "spec">): Schedule {
 
 /**
  * Starts the next run of a scheduled job when it is due. If several runs were missed, only one is
- * started.
+ * started, for the latest of those times. No time gets a second run.
  */
 export function planScheduledJobRun(draft: ServiceDraft): void {
   const schedule = getJobSchedule(draft.service);
   const { now } = draft.context;
   if (!schedule.scheduled) return;
   const job = draft.service.job ?? { iteration: 0, startedAt: draft.service.createdAt };
-  const { startedAt, skippedAt = 0 } = job;
+  const { startedAt, skippedAt = 0, dueTimes = [] } = job;
   const lastAt = Math.max(getScheduleBaseTime(startedAt, now), getScheduleBaseTime(skippedAt, now));
-  const due = draft.context.nextRun(schedule, lastAt);
-  if (due === undefined) return;
-  if (due > now) return draft.scheduleReplan(due);
+  const getNext = (after: number): number =>
+    draft.context.nextRun(schedule, after) ?? Number.POSITIVE_INFINITY;
+  const due = findLatestDueTime(getNext, lastAt, now);
+  draft.scheduleReplan(getNext(due === undefined ? lastAt : now));
+  if (due === undefined || dueTimes.includes(due)) return;
   const tasks = draft.slots().flatMap(([, slot]) => slot);
   const isLost = (task: TaskRow): boolean => draft.getFitness(task).kind === "lost";
   const skip = listBlockingRuns(draft.service, tasks, isLost).length > 0;
+  const served = [...dueTimes, due].sort((a, b) => a - b).slice(-MAX_DUE_TIMES);
   draft.changeService({
-    job: skip ? { ...job, skippedAt: now } : buildNextRun(draft.service, tasks, now),
+    job: skip
+      ? { ...job, skippedAt: now }
+      : { ...buildNextRun(draft.service, tasks, now), dueTimes: served },
   });
-  draft.scheduleReplan(draft.context.nextRun(schedule, now) ?? Number.POSITIVE_INFINITY);
 }
 
 /** Returns the unfinished runs, oldest first, if the overlap policy skips the next run for them. */

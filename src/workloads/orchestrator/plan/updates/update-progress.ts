@@ -7,6 +7,7 @@ import {
   type TaskRow,
 } from "../../../../model/workload/index.ts";
 import { getAvailableTime } from "../availability.ts";
+import { getObservedDeadline } from "../deadline.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { endedWithinMonitorPeriod } from "../restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "../service-tasks.ts";
@@ -138,7 +139,8 @@ function getTaskProgress(
   if (upAt === undefined) {
     // This plan has created the task, so plan again to see whether it got a node.
     if (task.createIndex === 0) draft.scheduleReplan(now);
-    const deadline = getTaskDeadline(draft, task, deadlineMs);
+    const since = Math.max(slotFreeAt(draft, task), task.status.readyChangedAt ?? 0);
+    const deadline = getObservedDeadline(draft.context, since, deadlineMs);
     if (deadline > now) draft.scheduleReplan(deadline);
     // An unhealthy task may only be slow, so it has until the deadline unless a rollback is wanted.
     const isRejected = task.status.cause === "unhealthy" && strategy.onFailure === "rollback";
@@ -146,17 +148,6 @@ function getTaskProgress(
   }
   if (upAt + delayMs > now) draft.scheduleReplan(upAt + delayMs);
   return { failed, busy: upAt + delayMs > now, watchUntil: upAt + Math.max(monitorMs, delayMs) };
-}
-
-/**
- * Returns the time by which a task must be available. A deadline that this leader has not seen pass
- * begins again, because it was set by another clock, or the task was waiting for a leader.
- */
-function getTaskDeadline(draft: ServiceDraft, task: TaskRow, periodMs: number): number {
-  const { watchedSince = 0, findLastClockJump } = draft.context;
-  const observedFrom = Math.max(watchedSince, findLastClockJump?.() ?? 0);
-  const deadline = Math.max(slotFreeAt(draft, task), task.status.readyChangedAt ?? 0) + periodMs;
-  return deadline > observedFrom ? deadline : observedFrom + periodMs;
 }
 
 /**

@@ -10,10 +10,10 @@ import {
   getVolumeLocalName,
   hasBackupLabels,
   hasComposeStorage,
+  hasLastingAnonymousVolumes,
   isAbsentFromNode,
   isEngineManagedVolume,
   isMemoryVolume,
-  isOneOff,
   isRequiredAfterUse,
   isSameMachine,
   isSharedVolume,
@@ -32,9 +32,8 @@ import type { ServiceDraft } from "../draft.ts";
 import { hasTaskEverStarted } from "../liveness.ts";
 import { isTaskScheduled } from "../placement/node-loads.ts";
 import { noteSlowStart, noteUnreadyTime } from "../slow-start.ts";
-import { isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { isTaskLive, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { listAdoptableCopies } from "./resolver/holders.ts";
-import { isReleasedJobTask } from "./resolver/unlisted-slots.ts";
 import { resolveVolumeClaims } from "./volume-objects.ts";
 import { adoptSubstitutes, listServiceVolumes } from "./volume-takeover.ts";
 import { hasPersistentVolumes, listSlotRecords, usesVolumes } from "./volumes.ts";
@@ -57,7 +56,7 @@ export function attachVolumes(
   const isCompose = hasComposeStorage(service);
   const ref = toVolumeNodeRef(node.id, node);
   const keepsAnonymousVolumes =
-    isCompose && !isOneOff(service.spec) && node.description?.ReportsVolumes === true;
+    hasLastingAnonymousVolumes(service) && node.description?.ReportsVolumes === true;
   if (keepsAnonymousVolumes) adoptSubstitutes(draft, task, node);
   const slotStorage = listSlotStorage(draft.service, task, node);
   const adopted = slotStorage.flatMap(({ adopted, localName }) =>
@@ -223,7 +222,6 @@ function recordTaskVolumes(
   const { service, context } = draft;
   const { volumes, nodeLoads } = draft.planState;
   if (!shouldTaskRun(task) || !usesVolumes(service, task)) return false;
-  if (isReleasedJobTask(service, task)) return false;
   const ref = toVolumeNodeRef(node.id, node);
   // The labels of a volume can change without a new task.
   const spec = draft.isCurrent(task) ? draft.view.taskSpec : task.spec;
@@ -309,7 +307,7 @@ function describeUse(
 /** Stores the paths of the image's volumes, which only the nodes can find out. */
 export function recordImageVolumes(draft: ServiceDraft): void {
   const { service, planState } = draft;
-  if (!hasComposeStorage(service)) return;
+  if (!hasLastingAnonymousVolumes(service)) return forgetImageVolumes(draft);
   const { imageVolumes: stored = [] } = service;
   const reported = listServiceVolumes({ service, volumes: planState.volumes }).flatMap(
     ({ volume }) => volume.target ?? [],
@@ -320,4 +318,13 @@ export function recordImageVolumes(draft: ServiceDraft): void {
   const found = listUncoveredTargets(draft.view.taskSpec, [...reported, ...recorded]);
   const imageVolumes = [...new Set([...stored, ...found])].slice(0, MAX_IMAGE_VOLUMES);
   if (imageVolumes.length > stored.length) draft.changeService({ imageVolumes });
+}
+
+/** Frees a job from the volumes of its image, once no task is about to start with them. */
+function forgetImageVolumes(draft: ServiceDraft): void {
+  if (!draft.view.isJob || !draft.service.imageVolumes?.length) return;
+  const isStarting = (task: TaskRow): boolean =>
+    task.keepsAnonymousVolumes === true && isTaskLive(task) && !hasTaskEverStarted(task);
+  if (!draft.slots().some(([, slot]) => slot.some(isStarting)))
+    draft.changeService({ imageVolumes: [] });
 }

@@ -5,7 +5,7 @@ import {
   getAnonymousVolumeName,
   getTaskView,
   getVolumeLocalName,
-  hasComposeStorage,
+  hasLastingAnonymousVolumes,
   isDockerAnonymousName,
   listSlotStorage,
   listTakeoverNames,
@@ -74,7 +74,7 @@ export function adoptSubstitutes(draft: ServiceDraft, task: TaskRow, node: NodeR
 /** Adopts the anonymous volumes that Docker has created for the latest task of each slot. */
 export function adoptTaskVolumes(draft: ServiceDraft): void {
   const { service, planState } = draft;
-  if (!hasComposeStorage(service)) return;
+  if (!hasLastingAnonymousVolumes(service)) return;
   for (const { volume } of planState.volumes.inventories.list("service", service.spec.Name)) {
     const { taskId, slot = 0, target = "" } = volume;
     const latest = taskId === undefined ? undefined : draft.slot(slot).find(hasTaskEverStarted);

@@ -178,16 +178,18 @@ describe("a node that reports its volumes", () => {
     assert.equal(tracker.getOrigin(HEX), undefined);
   });
 
-  it("keeps the anonymous volume of a Compose task, but not of a Swarm task or run --rm", () => {
-    const track = (serviceLabels: TaskRow["serviceLabels"]): boolean => {
+  it("keeps the anonymous volume of a Compose task, but not of a Swarm task, a job or run --rm", () => {
+    const track = (serviceLabels: TaskRow["serviceLabels"], jobIteration?: number): boolean => {
       const tracker = new AnonymousVolumeTracker();
-      const task = { ...supervisedTask({}), id: "t1", slot: 1, serviceLabels };
+      const task = { ...supervisedTask({}), id: "t1", slot: 1, serviceLabels, jobIteration };
       tracker.update([container({ ...COMPOSE, ...TASK })], new Set([HEX]), [task]);
       tracker.update([], new Set([HEX]), []);
       return tracker.isKnown(HEX);
     };
     assert.deepEqual([track({ "com.docker.stack.service": "db" }), track({})], [true, false]);
     assert.equal(track({ "com.docker.stack.service": "db", [ONE_OFF_LABEL]: "remove" }), false);
+    assert.equal(track({ "com.docker.stack.service": "db", [ONE_OFF_LABEL]: "keep" }, 0), true);
+    assert.equal(track({ "com.docker.stack.service": "db" }, 1), false);
   });
 
   it("names only running containers of others that can write to a volume", () => {

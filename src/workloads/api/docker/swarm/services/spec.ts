@@ -4,6 +4,7 @@ import {
   type ContainerSpec,
   type EndpointSpec,
   getTmpfsOptionsLabel,
+  hasSchedule,
   type Mount,
   type PortConfig,
   type Privileges,
@@ -34,7 +35,10 @@ const ISOLATIONS = ["process", "hyperv"];
  */
 export function normalizeServiceSpec(input: ServiceSpecInput): ServiceSpec {
   const { UpdateConfig, RollbackConfig, EndpointSpec } = input;
-  const task = normalizeTaskSpec(input.TaskTemplate);
+  // A scheduled run is one attempt, unless the client asks for more.
+  const isJob = (input.Mode?.ReplicatedJob ?? input.Mode?.GlobalJob) !== undefined;
+  const once = isJob && hasSchedule(input.Labels) && { RestartPolicy: { Condition: "none" } };
+  const task = normalizeTaskSpec({ ...once, ...input.TaskTemplate });
   const update = UpdateConfig === undefined ? undefined : normalizeUpdateConfig(UpdateConfig);
   const rollback = RollbackConfig === undefined ? undefined : normalizeUpdateConfig(RollbackConfig);
   const endpoint = EndpointSpec === undefined ? undefined : normalizeEndpointSpec(EndpointSpec);

@@ -147,7 +147,7 @@ export function listSlotHolders(
   const holders = all
     .filter((holder) => !mayDiffer || isOwn(holder) || isEligible(holder.node))
     .filter(({ isDoubtful }) => !(isDoubtful && isChosen));
-  // A job leaves an empty volume on each node on which it has run.
+  // Under 0.8.0, a job left an empty volume on each node on which it ran.
   if (storage.kind === "anonymous" && service.job !== undefined)
     return holders.filter(({ row }) => row === undefined || !isVacatedVolume(row));
   if (storage.kind === "anonymous" || storage.mount?.Source?.includes(".Task.Slot")) return holders;

@@ -6,6 +6,7 @@ import {
   formatVolumeReference,
   getVolumeLocalName,
   hasComposeStorage,
+  hasLastingAnonymousVolumes,
   isSameMachine,
   listSlotStorage,
   type NodeRow,
@@ -94,7 +95,7 @@ export function findRecordedNode(
 /** Returns the node of a slot's latest task, if it has yet to report that task's volumes. */
 function findUnreportedNode(context: VolumeContext): NodeRow | undefined {
   const { service, slot, nodeLoads } = context;
-  if (!hasComposeStorage(service)) return undefined;
+  if (!hasLastingAnonymousVolumes(service)) return undefined;
   const latest = slot.find(hasTaskEverStarted);
   if (latest === undefined || latest.keepsAnonymousVolumes === true) return undefined;
   const node = nodeLoads.host(latest.nodeId)?.node;

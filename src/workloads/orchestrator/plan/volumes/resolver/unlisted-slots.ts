@@ -17,7 +17,7 @@ import { hasTaskEverStarted, mayBeRunning } from "../../liveness.ts";
 import { compilePlacement } from "../../placement/constraint.ts";
 import type { NodeLookup } from "../../placement/node-loads.ts";
 import type { SlotTaskList } from "../../service-tasks.ts";
-import { isTaskTerminal, shouldTaskRun } from "../../states.ts";
+import { shouldTaskRun } from "../../states.ts";
 import type { VolumeContext } from "../volume-objects.ts";
 import { type RecordContext, resolveVolumeNode, type SlotTask } from "../volumes.ts";
 import { listSilentNodes, listSlotHolders } from "./holders.ts";
@@ -72,10 +72,7 @@ export function deriveBinding(
 ): VolumeBinding | undefined {
   const stored = service.volumeBindings?.[number];
   const started = slot.filter(
-    (task) =>
-      hasTaskEverStarted(task) &&
-      requiresLocalVolumeNode(service, task) &&
-      !isReleasedJobTask(service, task),
+    (task) => hasTaskEverStarted(task) && requiresLocalVolumeNode(service, task),
   );
   const writer =
     started.find(shouldTaskRun) ??
@@ -83,16 +80,6 @@ export function deriveBinding(
   if (writer === undefined || writer.nodeId === stored?.nodeId) return stored;
   const index = Math.max(stored?.index ?? 0, ...started.map(({ createIndex }) => createIndex));
   return { ...toVolumeNodeRef(writer.nodeId, findNode(writer.nodeId)), index };
-}
-
-/**
- * Reports whether a job's task has ended and its slot was released since. Such a task can still be
- * wanted, as the result of its run, but must not bind the slot again.
- */
-export function isReleasedJobTask(service: ServiceRow, task: TaskRow): boolean {
-  const stored = service.volumeBindings?.[task.slot];
-  const isReleased = stored?.nodeId === "" && task.createIndex <= stored.index;
-  return isReleased && task.jobIteration !== undefined && isTaskTerminal(task);
 }
 
 /**

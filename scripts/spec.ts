@@ -1,12 +1,14 @@
 import { parseArgs } from "node:util";
+import { checkDirectedRuns } from "../test/spec/directed-runs.ts";
 import { runSpecification, Specification } from "../test/spec/quint.ts";
 import { findViolation, recordTrace } from "../test/spec/validate.ts";
 import { formatStep } from "../test/spec/values.ts";
 
 const USAGE = `npm run spec -- [OPTIONS]
-Validates traces of the Raft core against spec/raft.qnt. A failure prints how to replay it.
+Checks the directed runs of spec/raft.qnt, and validates traces of the Raft core against it.
+A failure prints how to replay it.
 
-  --seed S               Validate one seed
+  --seed S               Only validate one seed
   --first S, --seeds N   Validate N seeds from S on (20 from 1)
   --trace                Print the steps of each trace
   --runs N               Instead, check the invariants in N random runs of the specification`;
@@ -23,11 +25,20 @@ const { values } = parseArgs({
 });
 
 if (values.help) console.log(USAGE);
-else if (values.runs === undefined) validateTraces();
-else {
+else if (values.runs === undefined) {
+  if (values.seed === undefined) checkRules();
+  validateTraces();
+} else {
   const { ok, output } = runSpecification(values.seed ?? values.first, parseCount(values.runs));
   console.log(output);
   if (!ok) process.exitCode = 1;
+}
+
+function checkRules(): void {
+  const { count, faults } = checkDirectedRuns();
+  for (const fault of faults) console.log(fault);
+  console.log(`Directed runs: ${count} checked, ${faults.length} faults`);
+  if (faults.length > 0) process.exitCode = 1;
 }
 
 function validateTraces(): void {

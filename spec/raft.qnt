@@ -1,5 +1,5 @@
-// Kvorum's Raft: elections, replication, asynchronous disks, crashes, membership changes, snapshots
-// and admission. "Paper" is Ongaro and Ousterhout (2014), and "thesis" is Ongaro (2014).
+// Kvorum's Raft: elections, replication, asynchronous disks, crashes, membership changes, snapshots,
+// reads and admission. "Paper" is Ongaro and Ousterhout (2014), and "thesis" is Ongaro (2014).
 //
 // An action may happen whenever its rules hold. Timeouts, pre-votes, CheckQuorum, transfers,
 // rejections and flow control only choose among these actions, so they do not appear here.
@@ -55,6 +55,8 @@ module raft {
     | AppendEntries(Append)
     | Ack(int)               // The sender's log matches the leader's up to this index
     | Heartbeat(int)         // A commit index
+    | ReadProbe(int)         // The part of a heartbeat that names the latest read
+    | ReadAck(int)           // The sender still followed the leader after that read had arrived
     | InstallSnapshot(Log)
     | RequestAdmission(int)  // A nonce
     | Admission(Floor)
@@ -66,6 +68,9 @@ module raft {
 
   /// What a server writes to its disk. `version` counts the changes to the other fields.
   type Durable = { term: int, vote: Id, floor: Position, log: Log, version: int }
+
+  /// A read at a leader. `required` is the highest index that any server had committed by then.
+  type Read = { commit: int, required: int }
 
   type Server = {
     // These survive a crash.
@@ -81,17 +86,24 @@ module raft {
     responses: Message -> int,   // Messages that wait for the disk, and the version each promises
     role: Role,
     commit: int,
+    applied: int,
     votes: Set[Id],              // On a candidate: the other servers that have voted for it
     matched: Id -> int,          // On a leader: the highest index that each peer has acknowledged
     floors: Set[(Id, Floor)],    // On a leader: the floors that it has appended for its peers
+    reads: int -> Read,          // On a leader: the reads of its term, by their rising numbers
+    readAcks: Set[(Id, int)],    // On a leader: the reads that its peers have answered
     nonce: int,                  // Identifies the current request for admission, or 0
   }
 
   var servers: Id -> Server
   /// Every message that was ever sent. It may arrive late, repeatedly or never.
   var sent: Set[Message]
-  /// What no server knows: the highest term, and each term's leader and committed log.
-  var history: { term: int, leaders: Set[(int, Id)], committed: int -> Log }
+  /// What no server knows: the highest term, each term's leader and committed log, and whether a
+  /// read has missed a write.
+  var history: { term: int, leaders: Set[(int, Id)], committed: int -> Log, hasStaleRead: bool }
+
+  def longestCommitted: Log = history.committed.keys().fold([], (best, term) =>
+    if (history.committed.get(term).length() > best.length()) history.committed.get(term) else best)
 
   /// A log that lacks a snapshot's entries gives way to the snapshot (paper, figure 13).
   pure def orSnapshot(log: Log, snapshot: Log): Log =
@@ -104,8 +116,9 @@ module raft {
     {
       disk: { ...disk, log: log }, snapshot: snapshot,
       term: disk.term, vote: disk.vote, floor: disk.floor, log: log, version: disk.version,
-      writes: [], responses: Map(), role: Follower, commit: snapshot.length(),
-      votes: Set(), matched: Map(), floors: Set(), nonce: 0,
+      writes: [], responses: Map(), role: Follower,
+      commit: snapshot.length(), applied: snapshot.length(),
+      votes: Set(), matched: Map(), floors: Set(), reads: Map(), readAcks: Set(), nonce: 0,
     }
   }
 
@@ -130,8 +143,11 @@ module raft {
     else { ...s, responses: s.responses.put(message, s.version) }
   }
 
+  /// The rules that do not apply. The tests of directed_runs.qnt replace this value.
+  pure val WAIVED: Set[str] = Set()
+
   /// Names a precondition. A rejected trace reports the name.
-  pure def rule(name: str, holds: bool): bool = holds
+  pure def rule(name: str, holds: bool): bool = holds or WAIVED.contains(name)
 
   action become(id: Id, s: Server): bool =
     all { servers' = servers.set(id, s), sent' = sent, history' = history }
@@ -165,7 +181,7 @@ module raft {
     all {
       servers' = ids.mapBy(id => boot(if (bootstrapped.contains(id)) disk else EMPTY_DISK, [])),
       sent' = Set(),
-      history' = { term: 1, leaders: Set(), committed: Map() },
+      history' = { term: 1, leaders: Set(), committed: Map(), hasStaleRead: false },
     }
   }
 
@@ -188,10 +204,11 @@ module raft {
   /// for a vote (ours).
   action respond(h: Header, body: Body): bool = {
     val s = servers.get(h.sender)
+    val isDecided = s.responses.keys().contains((h, body))
     all {
-      rule("A server responds as it has decided", s.responses.keys().contains((h, body))),
+      rule("A server responds as it has decided", isDecided),
       rule("A response waits until the state that it promises is on disk",
-        s.responses.get((h, body)) <= s.disk.version),
+        isDecided implies s.responses.get((h, body)) <= s.disk.version),
       send(h, body),
     }
   }
@@ -275,7 +292,8 @@ module raft {
     val voters = configOf(s.log).voters
     val isOwnVoteStored = s.disk.term == s.term and s.disk.vote == id
     val votes = if (isOwnVoteStored) s.votes.union(Set(id)) else s.votes
-    val leader = { ...s, role: Leader, matched: Map(), floors: Set() }
+    val leader =
+      { ...s, role: Leader, matched: Map(), floors: Set(), reads: Map(), readAcks: Set() }
     all {
       rule("Only a candidate wins an election", s.role == Candidate),
       rule("A leader has the stored votes of a majority of the voters", votes.isMajority(voters)),
@@ -316,6 +334,8 @@ module raft {
     all {
       isAcceptable(h, AppendEntries(a)),
       rule("A follower has the entry that precedes an append", s.log.has(a.previous)),
+      rule("An append never replaces a committed entry",
+        stored.log.startsWith(s.log.upTo(s.commit))),
       become(h.receiver, updated.responding(h.receiver, h.sender, Ack(confirmed.length()))),
     }
   }
@@ -370,6 +390,71 @@ module raft {
       isAcceptable(h, Heartbeat(commit)),
       rule("A heartbeat commits nothing in a log below its floor", s.hasReachedFloor()),
       become(h.receiver, { ...s, commit: max(s.commit, min(commit, s.log.length())) }),
+    }
+  }
+
+  /// Hands entries to the state machine (paper, figure 2).
+  action apply(id: Id, index: int): bool = {
+    val s = servers.get(id)
+    all {
+      rule("A server applies only committed entries", index <= s.commit),
+      become(id, { ...s, applied: max(s.applied, index) }),
+    }
+  }
+
+  // ---- Reads (thesis §6.4) ----
+
+  /// Receives a batch of linearizable reads.
+  action requestRead(id: Id, read: int): bool = {
+    val s = servers.get(id)
+    val arrival = { commit: s.commit, required: longestCommitted.length() }
+    all {
+      leads(id, s.term),
+      rule("Each read has a higher number", s.reads.keys().forall(earlier => earlier < read)),
+      become(id, { ...s, reads: s.reads.put(read, arrival) }),
+    }
+  }
+
+  /// Asks a peer whether it still follows this leader.
+  action sendReadProbe(h: Header, read: int): bool = all {
+    leads(h.sender, h.term),
+    rule("A heartbeat names only a read that has arrived",
+      servers.get(h.sender).reads.keys().contains(read)),
+    send(h, ReadProbe(read)),
+  }
+
+  /// Answers without waiting for the disk, because a crash takes back no vote for a later leader.
+  action answerReadProbe(h: Header, read: int): bool = all {
+    isAcceptable(h, ReadProbe(read)),
+    send({ ...h, sender: h.receiver, receiver: h.sender }, ReadAck(read)),
+  }
+
+  /// Records an answer of the current term, which also covers the earlier reads.
+  action receiveReadAck(h: Header, read: int): bool = {
+    val s = servers.get(h.receiver)
+    val counts = s.role == Leader and h.term == s.term
+    val acks = s.readAcks.union(Set((h.sender, read)))
+    all {
+      wasSent(h, ReadAck(read)),
+      become(h.receiver, if (counts) { ...s, readAcks: acks } else s),
+    }
+  }
+
+  /// Lets a read see the state at `index` or later.
+  action confirmRead(id: Id, read: int, index: int): bool = {
+    val s = servers.get(id)
+    val arrival = s.reads.get(read)
+    val witnesses = s.readAcks.filter(ack => ack._2 >= read).map(ack => ack._1).union(Set(id))
+    all {
+      leads(id, s.term),
+      rule("A read waits for an entry of the leader's term",
+        s.log.has({ term: s.term, index: index })),
+      rule("A read sees what the leader had committed when it arrived", index >= arrival.commit),
+      rule("A majority confirms the leadership after a read has arrived",
+        witnesses.isMajority(configOf(s.log).voters)),
+      servers' = servers,
+      sent' = sent,
+      history' = { ...history, hasStaleRead: history.hasStaleRead or index < arrival.required },
     }
   }
 
@@ -434,6 +519,8 @@ module raft {
     all {
       isAcceptable(h, InstallSnapshot(snapshot)),
       rule("A follower stores only a snapshot that its log lacks", not(s.log.startsWith(snapshot))),
+      rule("A follower stores a snapshot only once the leader's term is on its disk",
+        s.disk.term == h.term),
       become(h.receiver, { ...s, snapshot: snapshot }),
     }
   }
@@ -559,7 +646,7 @@ module raft {
     }
   }
 
-  // ---- Invariants (paper, figure 3) ----
+  // ---- Invariants (paper, figure 3, unless they say otherwise) ----
 
   def everyServer(holds: Server => bool): bool = servers.keys().forall(id => holds(servers.get(id)))
 
@@ -579,22 +666,29 @@ module raft {
     history.committed.keys().forall(term =>
       term > s.term or s.log.startsWith(history.committed.get(term))))
 
-  /// All that any server has ever committed, or has in a snapshot, belongs to one log.
+  /// All that any server has ever committed, applied or saved in a snapshot belongs to one log.
   val stateMachineSafety = {
-    val committed = history.committed
-    val longest = committed.keys().fold([], (best, term) =>
-      if (committed.get(term).length() > best.length()) committed.get(term) else best)
+    val longest = longestCommitted
     and {
-      committed.keys().forall(term => longest.startsWith(committed.get(term))),
+      history.committed.keys().forall(term => longest.startsWith(history.committed.get(term))),
       everyServer(s => s.commit <= s.log.length() and longest.startsWith(s.log.upTo(s.commit))),
+      everyServer(s => longest.startsWith(s.log.upTo(s.applied))),
       everyServer(s => longest.startsWith(s.snapshot)),
     }
   }
+
+  /// A read sees every write that was committed before it arrived (thesis §6.4).
+  val linearizableReads = not(history.hasStaleRead)
+
+  /// No server restarts in a term before that of its log (ours).
+  val storedTerm = everyServer(s => s.disk.term >= lastOf(s.storedLog()).term)
 
   val safety = and {
     rule("Election Safety", electionSafety),
     rule("Log Matching", logMatching),
     rule("Leader Completeness", leaderCompleteness),
     rule("State Machine Safety", stateMachineSafety),
+    rule("Linearizable Reads", linearizableReads),
+    rule("Stored Term", storedTerm),
   }
 }

@@ -22,6 +22,8 @@ module random_runs {
     | AppendEntries(a) => acceptEntries(h, a)
     | Ack(index) => receiveAck(h, index)
     | Heartbeat(commit) => acceptHeartbeat(h, commit)
+    | ReadProbe(read) => answerReadProbe(h, read)
+    | ReadAck(read) => receiveReadAck(h, read)
     | InstallSnapshot(snapshot) => any { storeSnapshot(h, snapshot), skipSnapshot(h, snapshot) }
     | RequestAdmission(nonce) => appendFloor(h, nonce)
     | Admission(floor) => acceptAdmission(h, floor)
@@ -55,6 +57,7 @@ module random_runs {
       all { s.version > written, write(id) },
       sync(id),
       all { s.commit < s.snapshot.length(), installSnapshot(id) },
+      all { s.applied < s.commit, apply(id, s.commit) },
       nondet m = s.responses.keys().exclude(sent).oneOf()
       respond(m._1, m._2),
     }
@@ -133,6 +136,10 @@ module random_runs {
     nondet index = 0.to(s.log.length()).oneOf()
     any {
       propose(id, s.version),
+      requestRead(id, s.reads.keys().size() + 1),
+      all { s.reads != Map(), sendReadProbe(header(id, peer), s.reads.keys().size()) },
+      nondet read = s.reads.keys().oneOf()
+      confirmRead(id, read, max(s.reads.get(read).commit, min(index, s.commit))),
       reconfigure(id, anyone),
       reconfigure(id, peer),
       save(anyone),

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isVariant, type Step, type Value } from "./values.ts";
 
-const SPEC_DIRECTORY = join(import.meta.dirname, "../../spec");
+export const SPEC_DIRECTORY = join(import.meta.dirname, "../../spec");
 const QUINT_DIRECTORY = join(SPEC_DIRECTORY, "node_modules/@informalsystems/quint/dist/src");
 export const HAS_QUINT = existsSync(QUINT_DIRECTORY);
 const STEPS_PER_RUN = 600;
@@ -48,6 +48,7 @@ type Expression = { readonly id: bigint; readonly kind: string } & Record<string
 interface Declaration {
   readonly name?: string;
   readonly qualifier?: string;
+  readonly expr?: Expression;
 }
 interface ParsedModules {
   readonly modules: readonly { readonly declarations: readonly Declaration[] }[];
@@ -95,9 +96,9 @@ export class Specification {
 
   /**
    * Begins a run. The returned function takes one step of it, and returns `undefined`, or the name
-   * of the rule that forbids the step.
+   * of the rule that forbids the step. The rules in `waived` do not apply.
    */
-  begin(): (step: Step) => string | undefined {
+  begin(waived: readonly string[] = []): (step: Step) => string | undefined {
     const { Evaluator } = loadQuintModule("./runtime/impl/evaluator.js");
     const { noExecutionListener } = loadQuintModule("./runtime/trace.js");
     const { newRng } = loadQuintModule("./rng.js");
@@ -105,10 +106,14 @@ export class Specification {
     const listener = {
       ...noExecutionListener,
       onUserOperatorReturn: (call: { opcode: string }, [name, holds]: RuntimeValue[]): void => {
-        if (call.opcode === "rule" && holds?.toBool() === false) violated = name?.toStr();
+        if (call.opcode !== "rule" || holds?.toBool() !== false) return;
+        if (name !== undefined && !waived.includes(name.toStr())) violated = name.toStr();
       },
     };
     const table = new Map(this.#parsed.table);
+    const expr = this.#build(new Set(waived));
+    for (const [id, declaration] of table)
+      if (declaration.name === "WAIVED") table.set(id, { ...declaration, expr });
     const evaluator: Evaluator = new Evaluator(table, listener, newRng(0n));
     return ([name, ...args]) => {
       const definition = this.#definitions.get(name);
@@ -120,9 +125,12 @@ export class Specification {
       table.set(call.id, definition);
       violated = undefined;
       const result = evaluator.evaluate(call);
+      // A run fails with an error if a step other than its last is not enabled.
+      if (result.isLeft() && definition.qualifier === "run" && violated !== undefined)
+        return violated;
       if (result.isLeft()) return `The step cannot be evaluated: ${result.value.message}`;
       if (result.value.value !== true) return violated ?? `${name} is not enabled`;
-      if (definition.qualifier === "action") evaluator.shift();
+      if (definition.qualifier === "action" || definition.qualifier === "run") evaluator.shift();
       return undefined;
     };
   }

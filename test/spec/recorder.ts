@@ -88,6 +88,7 @@ export class Recorder {
       this.#recordCommittedAck(step);
     }
     if (core.role === "leader" || (before.role === "leader" && isSameTerm)) this.#recordLead(step);
+    if (event.kind === "read" && core.role === "leader") this.add("requestRead", id, event.batch);
     for (const effect of effects) this.recordEffect(id, effect);
     if (stepsDown && before.role === "leader") this.add("stepDown", id);
 
@@ -173,6 +174,12 @@ export class Recorder {
       case "heartbeat":
       case "commit":
         if (core.commitIndex !== before.commit) this.add("acceptHeartbeat", header, message.commit);
+        for (const response of responses)
+          if (response.kind === "heartbeat-ok" && response.read > 0)
+            this.add("answerReadProbe", header, response.read);
+        return;
+      case "heartbeat-ok":
+        if (message.read > 0) this.add("receiveReadAck", header, message.read);
         return;
       case "snapshot":
         if (effects.some((effect) => effect.kind === "receive-chunk" && effect.last))
@@ -180,7 +187,6 @@ export class Recorder {
         if (isAcknowledged) this.add("skipSnapshot", header, this.#getLog(message.meta));
         return this.#recordCommittedAck(step);
       case "append-reject":
-      case "heartbeat-ok":
       case "snapshot-ack":
       case "timeout-now":
         return;
@@ -212,6 +218,8 @@ export class Recorder {
 
   recordEffect(id: string, effect: RaftEffect): void {
     if (effect.kind === "persist") this.add("write", id);
+    if (effect.kind === "apply") this.add("apply", id, effect.upTo);
+    if (effect.kind === "read-ready") this.add("confirmRead", id, effect.batch, effect.index);
     if (effect.kind === "compact") this.add("compact", id, effect.upTo);
     if (effect.kind === "send-chunk") {
       const header = { sender: id, receiver: effect.to, term: effect.term };
@@ -221,6 +229,8 @@ export class Recorder {
     const { to, message } = effect;
     const header = toHeader({ from: id, to, message });
     if (message.kind === "append") this.add("sendEntries", header, toAppend(message));
+    if (message.kind === "heartbeat" && message.read > 0)
+      this.add("sendReadProbe", header, message.read);
     if (message.kind !== "heartbeat" && message.kind !== "commit") return;
     const heartbeat = `${message.term}/${message.commit}`;
     if (this.#heartbeats.get(`${id}>${to}`) !== heartbeat)

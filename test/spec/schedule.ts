@@ -48,6 +48,7 @@ class Schedule {
   readonly #starvedUntil = new Map<string, number>();
   #now = 0;
   #commands = 0;
+  #reads = 0;
 
   constructor(seed: number, recorder: Recorder) {
     const random = new SimRandom(seed);
@@ -98,6 +99,7 @@ class Schedule {
       void until.set(this.#pickServer().name, this.#now + 5 + this.#random.int(40));
     return [
       [10, () => this.#propose(this.#pickLeader(), 1 + this.#random.int(2))],
+      [4, () => this.#pickLeader().step({ kind: "read", batch: ++this.#reads })],
       [6, () => this.#changeMembers()],
       [8, () => this.#pickServer().saveSnapshot()],
       [2, () => this.#pickLeader().step({ kind: "transfer", to: id(this.#pick(NAMES)) })],

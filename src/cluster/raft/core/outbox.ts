@@ -16,6 +16,8 @@ export class RaftEffectBuffer {
   #truncateFrom: number | undefined;
   #entries: readonly RaftLogEntry[] = NO_ENTRIES;
   #sequence = 0;
+  /** The sequence number of the last write of the hard state, or 0 once that is on disk. */
+  #hardStateSequence = 0;
   /**
    * The pending disk writes. Each records the last log index that it will persist, and that index
    * is lowered if the log is truncated.
@@ -30,6 +32,11 @@ export class RaftEffectBuffer {
   /** Highest log index known to be on disk. */
   get stable(): LogIndex {
     return asLogIndex(this.#stable);
+  }
+
+  /** Whether the current term, vote and floor are on disk. */
+  get isHardStateStable(): boolean {
+    return this.#hardStateSequence === 0;
   }
 
   /** The sequence number that this step's write will have. */
@@ -52,6 +59,7 @@ export class RaftEffectBuffer {
 
   writeHardState(hardState: HardState): void {
     this.#hardState = hardState;
+    this.#hardStateSequence = this.sequence;
   }
 
   /**
@@ -80,6 +88,7 @@ export class RaftEffectBuffer {
   /** Acknowledges writes up to `sequence`. Returns true if the stable index advanced. */
   persisted(sequence: number): boolean {
     const before = this.#stable;
+    if (sequence >= this.#hardStateSequence) this.#hardStateSequence = 0;
     let done = 0;
     while (done < this.#pending.length && (this.#pending[done]?.sequence ?? 0) <= sequence) {
       this.#stable = Math.max(this.#stable, this.#pending[done]?.last ?? 0);

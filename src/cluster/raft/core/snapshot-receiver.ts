@@ -22,6 +22,9 @@ export function handleSnapshotChunk(
     state.out.sendPersisted(from, { kind: "append-ok", term: state.term, match: meta.index });
     return;
   }
+  // The snapshot does not wait for the log's writes. If it outlived its term in a crash, this server
+  // would follow an earlier leader again. The leader repeats a chunk that is not acknowledged.
+  if (!state.out.isHardStateStable) return;
   const receiving = sameSnapshot(state.receiving, from, chunk)
     ? state.receiving
     : startReceiving(state, from, chunk);

@@ -40,6 +40,8 @@ function describeWrite({ hardState, truncateFrom, entries }: PersistEffect): str
   const parts: string[] = [];
   if (hardState !== undefined)
     parts.push(`term ${hardState.term}, vote ${hardState.votedFor ?? "none"}`);
+  if (hardState?.floor !== undefined)
+    parts.push(`floor ${hardState.floor.index}/${hardState.floor.term}`);
   if (truncateFrom !== undefined) parts.push(`cut from ${truncateFrom}`);
   if (entries.length > 0) parts.push(entries.map(describeEntry).join(" "));
   return parts.join("; ");

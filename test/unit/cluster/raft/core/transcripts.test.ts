@@ -3,8 +3,9 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { MembershipChange } from "../../../../../src/cluster/raft/core/types.ts";
-import { bootstrapped, Cluster, type Envelope, emptyDisk, id, voters } from "./cluster.ts";
+import { bootstrapped, type Envelope, emptyDisk, id, voters } from "./cluster.ts";
 import { describeConfiguration, describeEffect, describeEntry } from "./describe-effect.ts";
+import { GatedCluster } from "./gated-cluster.ts";
 
 const TRANSCRIPT_DIR = fileURLToPath(
   new URL("../../../../fixtures/transcripts/raft/", import.meta.url),
@@ -12,7 +13,7 @@ const TRANSCRIPT_DIR = fileURLToPath(
 
 /** Runs a transcript's commands (lines starting with `> `) and returns the servers' effects. */
 class TranscriptRunner {
-  #cluster = new Cluster({});
+  #cluster = new GatedCluster({});
   /** Messages that `delay` holds back until `release`. */
   readonly #delayed: Envelope[] = [];
   readonly #tails = { entries: 2, bytes: 1e6 };
@@ -46,6 +47,16 @@ class TranscriptRunner {
         return undefined;
       case "hold":
         return void cluster.stuck.add(first);
+      case "resume":
+        return void cluster.stuck.delete(first);
+      case "gates":
+        return cluster.enableGates((line) => this.#addLine(line));
+      case "lose":
+        cluster.at(first).disk = emptyDisk();
+        return cluster.restart(first);
+      case "pass":
+        cluster.watch = () => true;
+        return undefined;
       case "sync":
         return cluster.post(first, cluster.at(first).sync());
       case "propose":
@@ -55,7 +66,10 @@ class TranscriptRunner {
       case "cut":
         return void cluster.cut.add(`${first}>${second}`);
       case "delay":
-        cluster.watch = (envelope) => envelope.from !== first || !this.#delayed.push(envelope);
+        cluster.watch = (envelope) => {
+          const isDelayed = envelope.from === first && (second === "" || envelope.to === second);
+          return !isDelayed || !this.#delayed.push(envelope);
+        };
         return undefined;
       case "release":
         cluster.watch = () => true;
@@ -69,9 +83,7 @@ class TranscriptRunner {
       case "heal":
         return cluster.heal();
       case "crash":
-        cluster.inFlight = cluster.inFlight.filter((envelope) => envelope.to !== first);
-        cluster.at(first).crash();
-        return cluster.step(first, { kind: "start" });
+        return cluster.restart(first);
       case "change":
         return cluster.step(first, { kind: "change", change: parseChange(second, rest[0] ?? "") });
       case "transfer":
@@ -114,7 +126,7 @@ class TranscriptRunner {
       ...names.map((name) => [name, bootstrapped(voters(...names))]),
       ...(plus < 0 ? [] : words.slice(plus + 1).map((name) => [name, emptyDisk()])),
     ];
-    this.#cluster = new Cluster(Object.fromEntries(disks), { tail: this.#tails });
+    this.#cluster = new GatedCluster(Object.fromEntries(disks), { tail: this.#tails });
     for (const [name, server] of this.#cluster.servers)
       server.onEffect = (effect) => this.#lines.push(describeEffect(name, effect));
   }

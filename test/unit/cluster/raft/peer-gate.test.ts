@@ -46,6 +46,14 @@ function damage(
 }
 
 describe("Raft's epochs", () => {
+  it("lets no leader refill a server whose files may have writes that the cluster lacks", async () => {
+    const world = await form();
+    world.kill("c");
+    await world.start("c", damage(world, "c", undefined, "recovery"));
+    await world.clock.run(1_000);
+    assert.deepEqual([world.node("c").fault?.kind, world.at("c").disk.writes], ["replaced", []]);
+  });
+
   it("stops the old majority when it meets the server that was recovered without it", async () => {
     const world = await form();
     for (const name of NAMES) world.kill(name);

@@ -99,9 +99,18 @@ describe("a server without state", () => {
     world.inject("a", "b", admission);
     const configuration = voters("a", "b", "c");
     const entries = [1, 2, 3, 4, 5].map((index) =>
-      index === 1 ? { kind: "config", term: 2, index, configuration } : { kind: "noop", term: 2, index },
+      index === 1
+        ? { kind: "config", term: 2, index, configuration }
+        : { kind: "noop", term: 2, index },
     );
-    world.inject("a", "b", { kind: "append", term: 2, prevIndex: 0, prevTerm: 0, commit: 0, entries });
+    world.inject("a", "b", {
+      kind: "append",
+      term: 2,
+      prevIndex: 0,
+      prevTerm: 0,
+      commit: 0,
+      entries,
+    });
     assert.equal(world.node("a").status().lastLogIndex, 5);
     world.inject("a", "b", { ...HEARTBEAT, commit: 9 });
     assert.notEqual(findLastSent(world, "admission-request")?.nonce, admission.nonce);
@@ -136,7 +145,9 @@ describe("a server that has found its disk to be an old copy", () => {
     const { nonce } = findLastSent(world, "admission-request") ?? assert.fail();
     world.sent.length = 0;
     const listSent = () =>
-      world.sent.filter(({ from }) => from === "c").map(({ message }) => (message as WireMessage).kind);
+      world.sent
+        .filter(({ from }) => from === "c")
+        .map(({ message }) => (message as WireMessage).kind);
     return { world, term, nonce, inject, listSent };
   }
 

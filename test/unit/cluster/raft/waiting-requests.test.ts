@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import type { MonotonicMs } from "../../../../src/lib/platform/index.ts";
 import { ProposalTracker } from "../../../../src/cluster/raft/proposals.ts";
 import { ReadIndexBatcher } from "../../../../src/cluster/raft/read-index-batcher.ts";
+import type { MonotonicMs } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../../../src/lib/util/ids.ts";
 

@@ -191,7 +191,14 @@ describe("a Raft follower that receives a snapshot", () => {
     for (const other of [{ meta: buildMeta(6) }, { meta: buildMeta(5, 1) }, { sizeBytes: 11 }])
       assert.equal(send(follower, 4, 1, other), "offset 0 to b");
     assert.equal(send(follower, 4, 1), "write 4");
-    assert.equal(send(follower, 5, 1, { term: 3 }, "c"), "offset 0 to c, follower");
+    follower.receive("c", "commit", { term: 3, commit: 0 });
+    assert.equal(send(follower, 5, 1, { term: 3 }, "c"), "offset 0 to c");
+  });
+
+  it("stores no chunk until the sender's term is on its disk", () => {
+    const follower = createFollower();
+    assert.equal(send(follower, 0, 10, { term: 3 }), "follower");
+    assert.equal(send(follower, 0, 10, { term: 3 }), "write 0 last");
   });
 
   it("skips a snapshot or an append whose entries it has or has compacted", () => {

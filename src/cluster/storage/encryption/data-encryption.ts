@@ -85,7 +85,6 @@ export class DataEncryption {
       files: platform.files,
       directory,
       keys: this.keys,
-      format: this.format,
       logger: this.#logger,
     });
     this.files = this.#encryptedFiles;

@@ -7,7 +7,6 @@ import {
   type Logger,
 } from "../../../lib/platform/index.ts";
 import { CorruptError } from "../errors.ts";
-import type { FormatVersionFile } from "../format.ts";
 import { reencryptDamagedFile } from "./damaged-files.ts";
 import {
   CIPHERTEXT_BLOCK_BYTES,
@@ -22,24 +21,16 @@ import {
   isAgentFile,
   isEncryptable,
   isQuarantinedFile,
-  isReadableInFormatV2,
   isStaleTempFile,
-  isTornLogCopy,
   listEncryptableFiles,
 } from "./layout.ts";
 
 const SNAPSHOTS = "raft/snapshots";
-/**
- * Passing this value to `FormatVersionFile` raises the data directory to format 3, the first format
- * that allows every kind of file to be encrypted.
- */
-const ALL_FILES_FORMAT = { logVersion: 2 };
 
 export interface EncryptedFileSystemOptions {
   readonly files: FileSystem;
   readonly directory: string;
   readonly keys: DataKeyring;
-  readonly format: FormatVersionFile;
   readonly logger: Logger;
 }
 
@@ -57,7 +48,6 @@ export class EncryptedFileSystem implements FileSystem {
   readonly #files: FileSystem;
   readonly #dataDir: string;
   readonly #keys: DataKeyring;
-  readonly #format: FormatVersionFile;
   readonly #logger: Logger;
   readonly #open = new Set<OpenFile>();
   /**
@@ -71,11 +61,10 @@ export class EncryptedFileSystem implements FileSystem {
    */
   #lastSwap: Promise<unknown> = Promise.resolve();
 
-  constructor({ files, directory, keys, format, logger }: EncryptedFileSystemOptions) {
+  constructor({ files, directory, keys, logger }: EncryptedFileSystemOptions) {
     this.#files = files;
     this.#dataDir = directory;
     this.#keys = keys;
-    this.#format = format;
     this.#logger = logger;
   }
 
@@ -139,10 +128,7 @@ export class EncryptedFileSystem implements FileSystem {
   }
 
   replace(path: string, content: Uint8Array): Promise<void> {
-    return this.#runSerialized(path, async () => {
-      await this.#raiseFormatFor(path);
-      await this.#files.replace(path, this.#encrypt(path, content));
-    });
+    return this.#runSerialized(path, () => this.#files.replace(path, this.#encrypt(path, content)));
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -223,14 +209,6 @@ export class EncryptedFileSystem implements FileSystem {
     }
     const keyNumber = await this.#findKeyNumber(name);
     if (keyNumber === undefined || keyNumber === this.#keys.current) return false;
-    if (isTornLogCopy(name)) {
-      // Its records are plain text, or become unreadable once the old key is dropped.
-      this.#logger.warn("Deleting the copy of a torn log, because the encryption key changed", {
-        file: path,
-      });
-      await this.#files.remove(path);
-      return false;
-    }
     if (isQuarantinedFile(name)) {
       // Damage to the header can name an unknown key. A rewrite would then lose the content.
       if (keyNumber !== 0 && !this.#keys.has(keyNumber)) return false;
@@ -296,26 +274,12 @@ export class EncryptedFileSystem implements FileSystem {
    */
   async #newFile(path: string, finalPath: string): Promise<FileWriter> {
     const file = this.#keys.newFile();
-    await this.#raiseFormatFor(finalPath);
     const writer = await this.#files.create(path);
     if (file === undefined) return writer;
     await writer.write(file.header);
     return new EncryptingWriter(writer, (bytes, isLast) =>
       file.seal(this.#getLocation(finalPath, isLast), bytes),
     );
-  }
-
-  /**
-   * Raises the data format version before writing a file that older versions cannot decrypt, so
-   * that they refuse to open the directory.
-   */
-  async #raiseFormatFor(path: string): Promise<void> {
-    if (
-      this.#keys.current !== 0 &&
-      this.#isSecret(path) &&
-      !isReadableInFormatV2(this.#toRelativeName(path))
-    )
-      await this.#format.update(ALL_FILES_FORMAT);
   }
 
   async #readHeader(path: string): Promise<Buffer | undefined> {

@@ -33,10 +33,6 @@ const NEVER_ENCRYPTED: readonly RegExp[] = [
 const AGENT_FILE =
   /^(?:(?:raft|serf|services|checks|watches)\/|(?:acl-tokens\.json|auto-config\.json|swarm\.json|traffic|restore-[0-9a-f-]{36})(?:\.tmp|\.new)?$)/;
 
-/** Matches the files that Kvorum versions with data format 2 can decrypt. */
-const FORMAT_2_FILE =
-  /^(?:(?:raft|serf|services|checks)\/|(?:acl-tokens\.json|swarm\.json|traffic|restore-[0-9a-f-]{36})$)/;
-
 export function isEncryptable(name: string): boolean {
   return name !== "" && !NEVER_ENCRYPTED.some((pattern) => pattern.test(name));
 }
@@ -45,17 +41,9 @@ export function isAgentFile(name: string): boolean {
   return AGENT_FILE.test(name);
 }
 
-export function isReadableInFormatV2(name: string): boolean {
-  return FORMAT_2_FILE.test(name);
-}
-
 /** Reports whether a file is a temporary one that a killed process left behind. */
 export function isStaleTempFile(name: string): boolean {
   return isAgentFile(name) && /\.(?:tmp|new)$/.test(name);
-}
-
-export function isTornLogCopy(name: string): boolean {
-  return name.startsWith("raft/torn-");
 }
 
 /** Reports whether a file is damaged data that was quarantined for inspection. */

@@ -59,6 +59,8 @@ describe("encryption of the data directory", () => {
     await cp(join(set, "raft/snapshots", name), damaged, { recursive: true });
     const saved = join(directory, "before-upgrade.snap");
     await writeFile(saved, MARKER);
+    const torn = join(directory, "raft/torn-000003.log");
+    await writeFile(torn, MARKER);
 
     await server.use(await server.key("first"), async ({ encryption }) => {
       await server.waitUntilEncrypted();
@@ -69,11 +71,12 @@ describe("encryption of the data directory", () => {
       const { rawFiles, masterKeys } = encryption;
       assert.equal(await text(decryptBackup(createReadStream(saved), masterKeys)), MARKER);
       for (const [root, copy] of [
-        [set, join(set, "raft/snapshots", name)],
-        [directory, damaged],
+        [set, join(set, "raft/snapshots", name, "state.bin")],
+        [directory, join(damaged, "state.bin")],
+        [directory, torn],
       ] as const) {
         const keys = (await readDataKeys(rawFiles, root, masterKeys)) ?? assert.fail(root);
-        const read = await openDamagedFile(rawFiles, join(copy, "state.bin"), keys);
+        const read = await openDamagedFile(rawFiles, copy, keys);
         assert.equal(String(await read(0, 1_000)), MARKER);
       }
     });
@@ -228,7 +231,6 @@ describe("encryption of the data directory", () => {
       await (await encryption.prepare(await server.key("second")))();
       await server.waitUntilEncrypted();
       assert.equal(String(await files.read(path)), MARKER);
-      assert.deepEqual(await encryption.format.read(), { logVersion: 2, encrypted: true });
     });
   });
 

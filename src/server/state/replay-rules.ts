@@ -44,4 +44,8 @@ export const REPLAY_RULES = {
   restoreKeepsRevisions: 10,
   /** A restore finds a slot's data only in volume rows, and leaves its binding to the planner. */
   restoreLeavesBindings: 10,
+  /** A restore keeps the list of a semaphore's holders if it would free one of their slots. */
+  restoreKeepsSemaphores: 11,
+  /** The index of a service's Connect instances is deleted with the last one. */
+  connectIndexRemoval: 11,
 } as const;

@@ -32,6 +32,7 @@ import {
   type RestoreOptions,
   removeBackupRows,
 } from "./context.ts";
+import { keepSemaphoreHolders } from "./semaphores.ts";
 
 type Merge = (restore: Restore) => Steps;
 
@@ -50,7 +51,7 @@ type StoreTableName = {
 }[keyof StateTables];
 
 const STORE_RULES: Readonly<Record<StoreTableName, "backup" | Merge>> = {
-  kv: "backup",
+  kv: keepSemaphoreHolders,
   keyTimers: fenceExpiryClock,
   tombstones: "backup",
   prefixIndexes: "backup",

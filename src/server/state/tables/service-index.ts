@@ -1,5 +1,6 @@
 import type { ServiceInstance } from "../../../model/index.ts";
 import { WATCH_TOPICS } from "../read-context.ts";
+import { REPLAY_RULES } from "../replay-rules.ts";
 import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import { getConnectServiceName } from "./definitions.ts";
@@ -156,7 +157,7 @@ export function getServiceChecksIndex(tables: StateTables, service: string): num
 
 /**
  * Returns the blocking query index for a service's Connect instances, including proxies registered
- * under other names. If the service never had any, returns the index used for nonexistent services.
+ * under other names. If the service has none, returns the index used for nonexistent services.
  */
 export function getConnectServiceIndex(
   tables: StateTables,
@@ -178,6 +179,12 @@ function recordServiceChange(tx: WriteTx, instance: ServiceInstance, part: Part)
     tx.changedTopic(WATCH_TOPICS.instances(normalizeNameCase(instance.service)));
   const connect = getConnectServiceName(instance);
   if (connect === undefined) return;
-  tx.tables.indexes.rows.set(connectIndexName(connect), tx.index);
+  const { indexes, services } = tx.tables;
+  const prefix = buildCompoundKeyPrefix(normalizeNameCase(connect));
+  const isExtinct = services.by.connect.ceiling(prefix)?.startsWith(prefix) !== true;
+  if (isExtinct && tx.recordedVersion >= REPLAY_RULES.connectIndexRemoval) {
+    indexes.rows.delete(connectIndexName(connect));
+    indexes.rows.set(EXTINCTION, tx.index);
+  } else indexes.rows.set(connectIndexName(connect), tx.index);
   tx.changedTopic(WATCH_TOPICS.connect(normalizeNameCase(connect)));
 }

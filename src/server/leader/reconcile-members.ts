@@ -60,6 +60,7 @@ const MAX_DEREGISTERED_NAMES = 10_000;
  */
 export class MemberReconciler {
   readonly #context: ServerContext;
+  readonly #startedAt: number;
   /** The members as of the last reconciliation. */
   #seen: readonly Member[] = [];
   /** Members found to be up to date in the catalog since the last full reconciliation. */
@@ -83,7 +84,8 @@ export class MemberReconciler {
 
   constructor(context: ServerContext) {
     this.#context = context;
-    this.#unlisted = new UnlistedNodeTracker(context, false);
+    this.#startedAt = context.platform.clock.now();
+    this.#unlisted = new UnlistedNodeTracker(context, false, this.#startedAt);
     this.#listSync = new MemberListSync(context);
     this.#returning = new ReturningMemberTracker(context);
   }
@@ -91,7 +93,7 @@ export class MemberReconciler {
   /** Runs until `term` closes. `isRestored` is true if a snapshot has just replaced the catalog. */
   start(term: Scope, isRestored = false): void {
     const { clock } = this.#context.platform;
-    this.#unlisted = new UnlistedNodeTracker(this.#context, isRestored);
+    this.#unlisted = new UnlistedNodeTracker(this.#context, isRestored, this.#startedAt);
     this.#listSync = new MemberListSync(this.#context);
     this.#verifier = term.use(
       new FailureVerifier(this.#context.members, clock, () => this.trigger(term)),
@@ -192,12 +194,13 @@ export class MemberReconciler {
 
   #hasWork(): boolean {
     const members = this.#listMembers();
+    const { gone, failed } = this.#unlisted.findDue();
     return (
       this.#awaitsPeer ||
       this.#returning.hasWaitingMembers ||
       !areMemberListsEqual(members, this.#seen) ||
       members.some((member) => this.#isDepartureUnrecorded(member)) ||
-      this.#unlisted.findDue().length > 0
+      gone.length + failed.length > 0
     );
   }
 
@@ -238,6 +241,8 @@ export class MemberReconciler {
     }
     for (const name of isListSynced ? this.#findFormerMembers(members) : [])
       if (!term.closed && !this.#isKeptForSessions(name)) await this.#deregister(name);
+    for (const name of isListSynced ? this.#unlisted.findDue().failed : [])
+      if (!term.closed) await this.#handleFailed({ name });
     this.#context.metrics.reconcile.observe(clock.now() - startedAt);
   }
 
@@ -368,14 +373,14 @@ export class MemberReconciler {
   }
 
   /** Returns the member's catalog node if it exists and is not yet critical. */
-  #findNonCriticalNode({ name }: Member): CatalogNode | undefined {
+  #findNonCriticalNode({ name }: Pick<Member, "name">): CatalogNode | undefined {
     const check = this.#context.state.health
       .node(name)
       .value.find(({ checkId }) => checkId === SERF_CHECK_ID);
     return check?.status === "critical" ? undefined : this.#context.state.catalog.node(name).value;
   }
 
-  async #handleFailed(member: Member): Promise<void> {
+  async #handleFailed(member: Pick<Member, "name">): Promise<void> {
     const node = this.#findNonCriticalNode(member);
     if (node === undefined) return;
     this.#context.logger.info("Member failed, marking health critical", { member: member.name });
@@ -444,7 +449,7 @@ export class MemberReconciler {
 
   /** Returns the catalog nodes that are no longer cluster members. */
   #findFormerMembers(members: readonly Member[]): readonly string[] {
-    if (this.#context.members.pooled) return this.#unlisted.findDue();
+    if (this.#context.members.pooled) return this.#unlisted.findDue().gone;
     const known = new Set(members.map((member) => member.name.toLowerCase()));
     const servers = this.#context.state.catalog.serviceNodes({
       service: "consul",

@@ -9,13 +9,14 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson, writeJson, writeLargeJson } from "../../../lib/util/json.ts";
 import type { Authorizer } from "../../../model/acl/index.ts";
 import { memberFilterType } from "../../../model/filter/index.ts";
-import { type AgentMember, KVORUM_VERSION } from "../../../model/index.ts";
+import { type AgentMember, DEFAULT_READ_OPTIONS, KVORUM_VERSION } from "../../../model/index.ts";
 import { requirePermission } from "../agent-acl.ts";
 import { combineErrors, createBadRequestError } from "../errors.ts";
+import type { HttpApiRequest } from "../request.ts";
 import { respondWithList } from "../responses/list-response.ts";
 import { endWhenDenied, streamLog } from "../responses/log-stream.ts";
 import { bytesResponse, emptyResponse, jsonResponse } from "../responses/route-response.ts";
-import { pathParam, queryParam, type Route } from "../route.ts";
+import { pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import { compileRowFilter } from "./catalog-filter.ts";
 
 export const agentRoutes: readonly Route[] = [
@@ -199,6 +200,7 @@ export const agentRoutes: readonly Route[] = [
         await context.agent.forceLeave(call.name, { prune: call.query.has("prune") });
       } catch (error) {
         if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+        if (await removeFailedNode(call, context)) return emptyResponse(200);
         throw new KvorumError("internal", `agent: No node found with name '${call.name}'`, {
           cause: error,
         });
@@ -253,4 +255,23 @@ function writeMember(member: AgentMember): string {
 
 function sortTags(tags: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(tags).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+/**
+ * Deregisters a node whose agent has failed. Gossip forgets such an agent when this one restarts.
+ * Returns false if the catalog has no such node.
+ */
+async function removeFailedNode(
+  { name: node, token }: HttpApiRequest,
+  { backend, config }: RouteContext,
+): Promise<boolean> {
+  const options = { datacenter: config.datacenter, token };
+  const { value: checks } = await backend.call("Health.Node", {
+    node,
+    options: { ...DEFAULT_READ_OPTIONS, ...options, consistency: "stale" },
+  });
+  if (!checks.some(({ checkId, status }) => checkId === "serfHealth" && status === "critical"))
+    return false;
+  await backend.call("Catalog.Deregister", { node, serviceId: "", checkId: "", options });
+  return true;
 }

@@ -15,6 +15,7 @@ import { createBadRequestError } from "./errors.ts";
 import { logIgnoredParameters } from "./ignored-parameters.ts";
 import type { AgentAclService, AgentApi } from "./interfaces.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
+import type { QueryParams } from "./query.ts";
 import { HttpApiRequest } from "./request.ts";
 import { FILTERED_BY_ACLS_HEADERS, type RouteResponse } from "./responses/route-response.ts";
 import type { Route, RouteContext } from "./route.ts";
@@ -52,6 +53,8 @@ const CHECKED_PARAMETERS: ReadonlySet<string> = new Set([
   ...OPTIONAL_PARAMETERS,
 ]);
 
+const FALSE_VALUE = /^(false|f|0|no|off)$/i;
+
 /**
  * Runs a route handler. First checks that the caller has the privilege that the route requires and,
  * for routes that the agent authorizes locally, resolves the ACL token.
@@ -63,6 +66,7 @@ export function handleRoute(
 ): MaybeAsync<RouteResponse> {
   markActivity("route", route.path);
   checkQueryOptions(route, call, context);
+  if (call.method !== "GET") call.query = omitDisabledFlags(route, call.query);
   const privilege = getRequiredPrivilege(route, call);
   if (privilege !== "application") return handlePrivileged(route, call, context, privilege);
   const { callers } = context;
@@ -202,4 +206,13 @@ function checkQueryOptions(route: Route, { query }: HttpApiRequest, context: Rou
       !route.parameters.some((parameter) => parameter.name === name),
   );
   if (ignored.length > 0) logIgnoredParameters(route, ignored, context);
+}
+
+/** Drops each flag that has a false value, so that `?recurse=false` does not delete a prefix. */
+function omitDisabledFlags({ parameters }: Route, query: QueryParams): QueryParams {
+  if (query.names.length === 0) return query;
+  const disabled = parameters.filter(
+    ({ kind, name }) => kind === "presence" && FALSE_VALUE.test(query.get(name)),
+  );
+  return disabled.length === 0 ? query : query.without(...disabled.map(({ name }) => name));
 }

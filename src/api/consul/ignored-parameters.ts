@@ -10,7 +10,6 @@ const MAX_WARNINGS_PER_WINDOW = 10;
 const MAX_LOGGED_LENGTH = 100;
 /** Parameters that every route takes, or that Consul's clients add to all their requests. */
 const GENERAL_PARAMETERS = ["token", "pretty", "ns", "partition", "stale", "consistent", "wait"];
-const FALSE_VALUE = /^(false|0|no|off)$/i;
 
 /** The warnings of each agent's current window. */
 const windows = new WeakMap<Logger, { readonly startMs: number; readonly logged: Set<string> }>();
@@ -49,8 +48,5 @@ export function createKeyWriteCheck(
     if (query === QueryParams.NONE) return;
     if (query.names.some(isUnknown))
       logIgnoredParameters(route, query.names.filter(isUnknown), context);
-    // The value of a flag is ignored, so this request deletes the whole prefix.
-    if (query.has("recurse") && FALSE_VALUE.test(query.get("recurse")))
-      logIgnoredParameters(route, ["the value of recurse=false"], context);
   };
 }

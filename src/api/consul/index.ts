@@ -3,6 +3,6 @@ export * from "./interfaces.ts";
 export { createRouteCaller, type InternalRequest } from "./internal-request.ts";
 export type { HttpApiRequest } from "./request.ts";
 export type { RouteResponse } from "./responses/route-response.ts";
-export type { Route, RouteContext } from "./route.ts";
+export { queryParam, type Route, type RouteContext } from "./route.ts";
 export { startHttpServer } from "./server.ts";
 export { startTaskEndpoint } from "./task-endpoint.ts";

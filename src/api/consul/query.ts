@@ -66,6 +66,12 @@ export class QueryParams {
     return new QueryParams(this.#names.filter(isKept), this.#values.filter(isKept));
   }
 
+  /** Returns the query string, without a question mark. */
+  encode(): string {
+    const pairs = this.#names.map((name, at) => [name, this.#values[at] ?? EMPTY_BYTES]);
+    return pairs.map((pair) => pair.map(encodePercentEscapes).join("=")).join("&");
+  }
+
   all(name: string): string[] {
     return this.#values.filter((_, at) => this.#names[at] === name).map(byteStringToUtf8);
   }
@@ -88,6 +94,10 @@ export function decodePercentEscapes(raw: string, plusIsSpace: boolean): ByteStr
     from = percent + 3;
   }
   return (out + text.slice(from)) as ByteString;
+}
+
+function encodePercentEscapes(bytes: ByteString): string {
+  return bytes.replace(/[^\w.~-]/g, (byte) => `%${Buffer.from(byte, "latin1").toString("hex")}`);
 }
 
 function hexPair(text: string, at: number): number {

@@ -44,7 +44,7 @@ export class HttpApiRequest {
   readonly path: ByteString;
   /** The part of the path after the route's prefix. Empty for routes without a path parameter. */
   readonly rest: ByteString;
-  readonly query: QueryParams;
+  query: QueryParams;
   /** The buffered body, if the route accepts one. */
   body: Buffer = NO_BODY;
   /** When the body had arrived, if the agent had to wait for it. */

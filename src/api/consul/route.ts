@@ -25,7 +25,10 @@ export type RouteContext = Pick<
   readonly routes: readonly Route[];
 };
 
-/** The type of a parameter. A `presence` parameter is enabled when present, whatever its value. */
+/**
+ * The type of a parameter. A `presence` parameter is enabled when present. A read ignores its value,
+ * as in Consul, but a write treats a false value as absent.
+ */
 export type RouteParameterKind = "text" | "integer" | "boolean" | "presence" | "duration";
 
 /** A parameter that a route reads. */

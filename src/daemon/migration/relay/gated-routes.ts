@@ -117,7 +117,8 @@ function rewriteUrl(
   const waitMs = tryParseDurationMs(query.get("wait") || "0");
   if (query.has("index") && waitMs !== undefined && elapsedMs >= 1)
     overrides += `wait=${Math.max(1, Math.ceil((waitMs || DEFAULT_WAIT_MS) - elapsedMs))}ms&`;
-  return source.url.replace("?", `?${overrides}`);
+  // The raw URL still has a flag such as `recurse=false`, which Consul would take for true.
+  return source.url.replace(/\?.*/s, () => `?${overrides}${query.encode()}`);
 }
 
 /** Makes this agent the default node of a session, which would otherwise be Consul's server. */

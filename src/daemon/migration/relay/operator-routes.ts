@@ -1,4 +1,9 @@
-import type { HttpApiRequest, Route, RouteResponse } from "../../../api/consul/index.ts";
+import {
+  type HttpApiRequest,
+  queryParam,
+  type Route,
+  type RouteResponse,
+} from "../../../api/consul/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { tryParseDurationMs } from "../../../lib/util/duration.ts";
 import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
@@ -30,6 +35,10 @@ export function createOperatorRoutes(openSite: (token: string) => Site): readonl
       ...COMMON,
       method: "PUT",
       description: "Make the other store active",
+      parameters: [
+        queryParam("dry-run", "presence", "Only run the checks"),
+        queryParam("force", "presence", "Accept losses of every kind"),
+      ],
       responses: { 200: "Lines of JSON with `Message`. The last has `Error`, which may be empty" },
       handle: (call) => startCutover(openSite(call.token), call),
     },

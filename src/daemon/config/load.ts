@@ -218,6 +218,9 @@ async function readFile(
     throw new ConfigError(`config: ${path} is larger than ${MAX_CONFIG_FILE_BYTES} bytes`);
   try {
     const text = decodeText(content, path);
+    // A template that has failed leaves such a file, and the agent would start without its ACLs.
+    if (isNamed && !bodies && text.trim() === "")
+      throw new ConfigError(`config: ${path} is empty. For a file without settings, write {}`);
     return [
       parseConfigSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies),
     ];

@@ -116,6 +116,18 @@ describe("loadConfig", () => {
     });
   });
 
+  it("refuses a named file that is empty, but not one in a directory", async () => {
+    for (const name of ["acl.json", "acl.hcl"])
+      for (const text of ["", " \r\n", "\ufeff"]) {
+        const files = { [name]: text };
+        await assert.rejects(load({ flags: { dev: true, "config-file": [name] }, files }), {
+          message: /acl\.\w+ is empty/,
+        });
+      }
+    const files = { "d/a.json": "", "d/b.hcl": "", "c.json": "{}", "c.hcl": "{}" };
+    await load({ flags: { dev: true, "config-file": ["d", "c.json", "c.hcl"] }, files });
+  });
+
   it("returns a deeply frozen configuration", async () => {
     const config = await loadServerConfig({ http_config: { response_headers: { A: "b" } } });
     assert.ok(Object.isFrozen(config.http.responseHeaders));

@@ -40,7 +40,7 @@ export const migrateCutoverCommand: Command = {
     {
       name: "dry-run",
       kind: "bool",
-      help: "Runs the checks and a trial copy into the standby store, but holds no requests.",
+      help: "Runs the checks and lists the losses, but changes neither store.",
     },
     { name: "force", kind: "bool", help: "Accepts losses of every kind." },
   ],

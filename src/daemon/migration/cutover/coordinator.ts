@@ -59,12 +59,14 @@ export interface Site {
   listMembers(): readonly SiteMember[];
   /** Replaces the content of `to` with that of the other store. */
   copy(to: StoreName): Promise<Omissions>;
+  /** Lists what a copy of `from` would lack, without making one. */
+  findLosses(from: StoreName): Promise<readonly MigrationLoss[]>;
 }
 
 export interface CutoverRequest {
   readonly to: StoreName;
   readonly maxPauseMs: number;
-  /** Stops after the trial copy. */
+  /** Stops after the checks, and writes to neither store. */
   readonly isDryRun: boolean;
   readonly acceptedLosses: readonly LossKind[];
   /** Aborts when the command exits. */
@@ -98,12 +100,13 @@ export class Coordinator {
     const { record, index } = await stores[active].readRecord();
     if (record?.store !== active || record.holdMs > 0) throw createBusyError();
     if (active === to) return report(`${STORE_TITLES[to]} is already the active store.`);
-    await this.#checkSite();
+    const departed = await this.#checkSite();
+    if (isDryRun) return report(`Dry run: ${STORE_TITLES[active]} is still the active store.`);
+    await this.#unregister(departed);
     // A restore is unconditional, so every later hold must wait for this agent, even if it freezes.
     await this.#source.writeConfirmation(participant.name + COPIER_SUFFIX, 0);
     if ((await this.#source.readRecord()).index !== index) throw createBusyError();
     const holdMs = await this.#rehearse(record, clock.now() + MAX_LOCK_DELAY_MS);
-    if (isDryRun) return report(`Dry run: ${STORE_TITLES[active]} is still the active store.`);
     if (signal.aborted) throw new CancelledError();
 
     const heldAt = clock.now();
@@ -117,8 +120,9 @@ export class Coordinator {
     refuseIfAny(describeNames(late, await listDirectWrites(stores, active, keyIndex)));
   }
 
-  async #checkSite(): Promise<void> {
-    const { to, report } = this.#request;
+  /** Refuses a cutover that is blocked or would lose data. Returns the removed agents. */
+  async #checkSite(): Promise<readonly string[]> {
+    const { to, isDryRun } = this.#request;
     const confirmations = await this.#source.readConfirmations();
     const usage = await this.#source.readUsage();
     const members = this.#site.listMembers();
@@ -126,9 +130,25 @@ export class Coordinator {
     this.#acceptLosses([
       ...toLosses("server-services", to === "kvorum" ? findStrandedServices(members, usage) : []),
       ...toLosses("direct-writes", await findStrayWrites(this.#site.stores, to)),
+      ...(await this.#findOverwrittenRecords()),
+      // A real cutover learns these from its trial copy.
+      ...(isDryRun ? await this.#site.findLosses(this.#from) : []),
     ]);
-    const departed = findDeparted(members, confirmations);
+    return findDeparted(members, confirmations);
+  }
+
+  /** Lists the records that the last cutover left behind in the target, which a copy deletes. */
+  async #findOverwrittenRecords(): Promise<readonly MigrationLoss[]> {
+    const { to } = this.#request;
+    if ((await this.#target.readRecord()).record?.isCommit !== true) return [];
+    const intro = `The copy deletes what ${STORE_TITLES[to]} kept at the last cutover`;
+    const losses = await this.#site.findLosses(to);
+    return losses.map(({ kind, message }) => ({ kind, message: `${intro}: ${message}` }));
+  }
+
+  async #unregister(departed: readonly string[]): Promise<void> {
     if (departed.length === 0) return;
+    const { report } = this.#request;
     // An agent that an operator has removed may only be cut off.
     report(`Waiting ${formatSeconds(RECORD_LEASE_MS)} for removed agents to stop serving...`);
     await sleepUnlessAborted(this.#site.clock, RECORD_LEASE_MS);

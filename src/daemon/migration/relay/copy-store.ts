@@ -1,5 +1,5 @@
 import { Readable } from "node:stream";
-import { toLosses } from "../../../model/index.ts";
+import { type MigrationLoss, toLosses } from "../../../model/index.ts";
 import type { Omissions } from "../cutover/coordinator.ts";
 import type { StoreName } from "../cutover/store.ts";
 import type { HttpStore } from "./http-store.ts";
@@ -24,4 +24,16 @@ export async function copyStore(
   const { chunks, losses, delayedKeys } = await snapshots.exportConsulSnapshot(archive, pause);
   await consul.restoreSnapshot(chunks);
   return { losses, delayedKeys };
+}
+
+/** Lists what a store has that the other store cannot hold. Changes neither of them. */
+export async function findCopyLosses(
+  stores: Readonly<Record<StoreName, HttpStore>>,
+  from: StoreName,
+  pause: () => Promise<void>,
+): Promise<readonly MigrationLoss[]> {
+  const snapshots = await import("../../../server/consul-snapshot/index.ts");
+  const survey =
+    from === "consul" ? snapshots.surveyConsulSnapshot : snapshots.exportConsulSnapshot;
+  return (await survey(Readable.from(await stores[from].saveSnapshot()), pause)).losses;
 }

@@ -17,7 +17,7 @@ import {
   type StoreName,
 } from "../cutover/store.ts";
 import { ConsulServers } from "./consul-servers.ts";
-import { copyStore } from "./copy-store.ts";
+import { copyStore, findCopyLosses } from "./copy-store.ts";
 import { createGatedBackend } from "./gated-backend.ts";
 import { createGatedRoutes } from "./gated-routes.ts";
 import { HttpStore, parseRecord } from "./http-store.ts";
@@ -91,12 +91,14 @@ export class Relay {
   #openSite(token: string): Site {
     const { platform, lan } = this.#options;
     const stores = this.#openStores(token);
+    const pause = (): Promise<void> => waitForTimeSlice(platform.clock);
     return {
       stores,
       participant: this.#participant,
       clock: platform.clock,
       listMembers: () => listSiteMembers(lan),
-      copy: (to) => copyStore(stores, to, () => waitForTimeSlice(platform.clock)),
+      copy: (to) => copyStore(stores, to, pause),
+      findLosses: (from) => findCopyLosses(stores, from, pause),
     };
   }
 

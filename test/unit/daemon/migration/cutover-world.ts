@@ -73,6 +73,8 @@ export class CutoverWorld {
   /** The time that the next copy spends between saving and restoring. */
   nextCopyMs = 0;
   losses: Omissions["losses"] = [];
+  /** What the standby store has, and the active one cannot hold. */
+  standbyLosses: Omissions["losses"] = [];
   /** When the lock delay of the key `lock` ends. */
   lockDelayEndsAt = 0;
   /** Called before and after each operation of the protocol. */
@@ -190,6 +192,7 @@ export class CutoverWorld {
       clock: process.clock,
       listMembers: () => this.members,
       copy: () => this.#copy(process, to),
+      findLosses: async (from: StoreName) => (from === to ? this.standbyLosses : this.losses),
     };
     let result: string | undefined;
     new Coordinator(site, {

@@ -161,16 +161,36 @@ describe("a simulated cutover", () => {
       assert.deepEqual([world.active, world.failedRequests], ["consul", 0]);
     });
 
-  it("leaves the record unchanged in a dry run", async () => {
+  for (const to of ["kvorum", "consul"] as const)
+    it(`changes neither store in a dry run toward ${to}, and lists the losses`, async () => {
+      const world = await createWorld();
+      if (to === "consul") await world.cutOver("kvorum");
+      world.onRestored = () => assert.fail("the dry run made a copy");
+      const active = world.stores[world.active].content;
+      active.confirmations.set("removed", 0);
+      const { record, confirmations } = structuredClone(active);
+      assert.equal(await world.cutOver(to, { isDryRun: true }), "");
+      world.losses = toLosses("other", ["a record"]);
+      assert.match(await world.cutOver(to, { isDryRun: true }), /^a record\nUse -force/);
+      assert.deepEqual([active.record, active.confirmations], [record, confirmations]);
+    });
+
+  it("overwrites the records that only the standby has once their loss is accepted", async () => {
     const world = await createWorld();
-    assert.equal(await world.cutOver("kvorum", { isDryRun: true }), "");
-    assert.equal(world.stores.consul.content.record?.version, 0);
+    await world.cutOver("kvorum");
+    world.standbyLosses = toLosses("mesh", ["an intention"]);
+    let copyCount = 0;
+    world.onRestored = () => void copyCount++;
+    assert.match(await world.cutOver("consul"), /deletes what Consul kept.*: an intention\n/);
+    assert.equal(copyCount, 0);
+    assert.equal(await world.cutOver("consul", { acceptedLosses: ["mesh"] }), "");
   });
 
-  it("reports in a dry run that the snapshot omits an object", async () => {
+  it("refuses after the trial copy if the snapshot omits an object", async () => {
     const world = await createWorld();
     world.stores.consul.objects.add("auth method j2");
-    assert.match(await world.cutOver("kvorum", { isDryRun: true }), /differs.*: auth method j2/);
+    assert.match(await world.cutOver("kvorum"), /differs.*: auth method j2/);
+    assert.equal(world.stores.consul.content.record?.version, 0);
   });
 
   it("goes back only with -force if that loses data", async () => {
@@ -243,8 +263,10 @@ describe("a simulated cutover", () => {
       const world = await createWorld();
       if (to === "consul") await world.cutOver("kvorum");
       world.nextCopyMs = 1_000;
-      const frozen = world.command("c", to, { isDryRun: true });
+      const command = new AbortController();
+      const frozen = world.command("c", to, { signal: command.signal });
       await world.runUntil("the snapshot is saved", () => world.nextCopyMs === 0);
+      command.abort();
       world.freeze("c", 30_000);
       world.members.pop();
       assert.match(

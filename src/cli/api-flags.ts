@@ -87,7 +87,7 @@ export const SERVER_FLAGS: readonly FlagSpec[] = [
   {
     name: "stale",
     kind: "bool",
-    help: "Allows any server to respond, not only the leader. Reads are faster but may be stale. Has no effect on writes.",
+    help: "Allows any server to respond, not only the leader. Reads are faster but may be stale. A command that writes refuses it.",
   },
 ];
 

@@ -8,6 +8,8 @@ export interface CommandSyntax {
   readonly name: string;
   /** The placeholders of the arguments that must be present. */
   readonly required: readonly string[];
+  /** The placeholders of all arguments, as they are spelled. */
+  readonly placeholders: readonly string[];
   /** The maximum number of arguments, which is infinite if the last one repeats. */
   readonly maxCount: number;
   /** The position of the argument that starts another program's command line, if there is one. */
@@ -30,6 +32,7 @@ export function parseUsage(usage: string): CommandSyntax {
   const programIndex = placeholders.findIndex((word) => /\b(command|child)\b/i.test(word));
   return {
     name,
+    placeholders,
     required: placeholders
       .filter((word) => !word.startsWith("["))
       .map((word) => word.replace(/ ?\.\.\.$/, "")),

@@ -8,11 +8,9 @@ import {
   type ParsedFlags,
   parseFlags,
 } from "./flags.ts";
+import { describeIgnoredInput } from "./ignored-input.ts";
 import { describeUnknownFormat, PRETTY_FORMAT_FLAG } from "./json-format.ts";
 import { compareFlagsByName, formatFlagList, formatHelpText } from "./usage.ts";
-
-/** The commands and groups in which an overridden option could leave wrong permissions in place. */
-const ACCESS_COMMANDS = /^(acl|login|logout)( |$)/;
 
 /** Signals that stop a long-running command. */
 export type InterruptSignal = "SIGINT" | "SIGTERM" | "SIGQUIT" | "SIGHUP";
@@ -63,8 +61,6 @@ export interface Command {
   /** HTTP API connection flags, listed in a separate section of the help. */
   readonly api?: readonly FlagSpec[];
   readonly flags?: readonly FlagSpec[];
-  /** The shared connection flags that the command refuses, because they would have no effect. */
-  readonly refusedFlags?: readonly string[];
   /**
    * Formats an extra line for a flag error. The line is printed after the error message and the
    * list of valid flags.
@@ -103,24 +99,15 @@ export async function runCommand(
     return command.flagErrorExitCode ?? 1;
   }
   if (!checkArguments(command, parsed, terminal)) return command.flagErrorExitCode ?? 1;
-  const dropped = describeDroppedOption(command, parsed);
+  const flags = new FlagSet(parsed);
+  const dropped =
+    describeIgnoredInput(parseUsage(command.usage), parsed, "-") ??
+    (own.includes(PRETTY_FORMAT_FLAG) ? describeUnknownFormat(flags) : undefined);
   if (dropped !== undefined) {
     terminal.error(dropped);
     return command.flagErrorExitCode ?? 1;
   }
-  return command.run(new FlagSet(parsed), terminal);
-}
-
-/** Returns an error message if the command refuses an option that it would have to ignore. */
-function describeDroppedOption(command: Command, parsed: ParsedFlags): string | undefined {
-  const { name } = parseUsage(command.usage);
-  const flags = new FlagSet(parsed);
-  const refused = command.refusedFlags?.find((flag) => flags.bool(flag) || flags.string(flag));
-  if (refused !== undefined) return `The option -${refused} does not apply to ${name}. Omit it`;
-  const [repeated] = parsed.overriding ?? [];
-  if (repeated !== undefined && ACCESS_COMMANDS.test(name))
-    return `The option -${repeated} takes one value. Specify it only once`;
-  return command.flags?.includes(PRETTY_FORMAT_FLAG) ? describeUnknownFormat(flags) : undefined;
+  return command.run(flags, terminal);
 }
 
 /** Reports missing or stray arguments and late options. Returns whether the command may run. */

@@ -4,6 +4,7 @@ import { KvorumError } from "../lib/util/errors.ts";
 import { asJsonObject, isJsonObject } from "../lib/util/json.ts";
 import { AdvisingClient } from "./advising-client.ts";
 import type { Terminal } from "./command.ts";
+import type { CommandContext } from "./command-helpers.ts";
 
 const TIMEOUT_MS = 2_000;
 const HINT = "ACLs may hide the results. Set KVORUM_HTTP_TOKEN to a token that can read them.";
@@ -43,11 +44,7 @@ export async function explainEmptyPrefix(
  * prefix. Agents do not tell an anonymous caller whether hidden keys exist, so for that caller, any
  * rule that denies keys counts.
  */
-export async function hasHiddenKeys(
-  client: Client,
-  prefix: string,
-  isEmpty: boolean,
-): Promise<boolean> {
+async function hasHiddenKeys(client: Client, prefix: string, isEmpty: boolean): Promise<boolean> {
   if (!(client instanceof AdvisingClient)) return false;
   if (client.hasHiddenResults) return true;
   if (client.isAnonymous) return (await fetchReadAccess(client, prefix)) !== "all";
@@ -85,13 +82,23 @@ export function createHiddenKeysError(prefix: string, otherRemedy?: string): Kvo
   );
 }
 
-/** Throws `KvorumError` if a list of keys is empty, or lacks keys that ACLs hide. */
-export function requireCompleteList(
+/**
+ * Rejects if the export that the client has just read lacks keys that ACLs hide, unless
+ * `-allow-incomplete` is set. With `-require-complete`, also rejects if it is empty.
+ */
+export async function checkExport(
+  client: Client,
   prefix: string,
-  { isEmpty, isPartial }: Readonly<Record<"isEmpty" | "isPartial", boolean>>,
-): void {
-  if (isPartial) throw createHiddenKeysError(prefix);
-  if (isEmpty) throw new KvorumError("not-found", `No keys under "${prefix}". Check the prefix`);
+  isEmpty: boolean,
+  { flags, terminal }: CommandContext,
+): Promise<void> {
+  if (await hasHiddenKeys(client, prefix, isEmpty)) {
+    if (!flags.bool("allow-incomplete"))
+      throw createHiddenKeysError(prefix, "add -allow-incomplete");
+    terminal.error("Omitted the keys that the token cannot read");
+  }
+  if (isEmpty && flags.bool("require-complete"))
+    throw new KvorumError("not-found", `No keys under "${prefix}". Check the prefix`);
 }
 
 async function isKeyDenied(client: Client, key: string): Promise<boolean> {

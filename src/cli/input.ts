@@ -49,14 +49,15 @@ export async function isDirectory(path: string): Promise<boolean> {
 
 /**
  * Reads the files below a folder unchanged, by their relative paths. Passes empty folders and names
- * that begin with a dot to `onSkipped`. Refuses a link that leaves the folder, through which a
- * repository could read any local file.
+ * that begin with a dot to `onSkipped`, and returns the latter as `hidden`. Refuses a link that
+ * leaves the folder, through which a repository could read any local file.
  */
 export async function readFolder(
   folder: string,
   onSkipped: (path: string, reason: string) => void,
-): Promise<ReadonlyMap<string, Buffer>> {
+): Promise<{ readonly files: ReadonlyMap<string, Buffer>; readonly hidden: readonly string[] }> {
   const files = new Map<string, Buffer>();
+  const hidden: string[] = [];
   const read = async (names: readonly string[], parents: readonly string[]): Promise<void> => {
     const path = join(folder, ...names);
     try {
@@ -68,14 +69,16 @@ export async function readFolder(
       const children = await readdir(path);
       if (children.length === 0) onSkipped(path, "it is an empty folder");
       for (const name of children)
-        if (name.startsWith(".")) onSkipped(join(path, name), "its name begins with a dot");
-        else await read([...names, name], [...parents, target]);
+        if (name.startsWith(".")) {
+          hidden.push([...names, name].join("/"));
+          onSkipped(join(path, name), "its name begins with a dot");
+        } else await read([...names, name], [...parents, target]);
     } catch (error) {
       throw error instanceof FileError ? error : toFileError(error, "open", path);
     }
   };
   await read([], []);
-  return files;
+  return { files, hidden };
 }
 
 export async function readStdinText(terminal: Terminal): Promise<string> {

@@ -4,6 +4,7 @@ import {
   LockBusyError,
   loadClock,
   rejectUnknownFields,
+  requireName,
 } from "../api/client/index.ts";
 import { combineSignals } from "../lib/util/async/abort.ts";
 import { BadRequestError, KvorumError } from "../lib/util/errors.ts";
@@ -84,6 +85,7 @@ export async function lockKey(
     "name",
     "ttlMs",
   ]);
+  requireName("key", key);
   // A dependent signal avoids Node's warning about listeners when many locks share one.
   const signal = lockOptions.signal && combineSignals(lockOptions.signal);
   const { value = "", name = `Lock of ${key}`, ttlMs } = lockOptions;

@@ -149,7 +149,7 @@ class HeartbeatRegistration implements ServiceRegistration {
       await this.#register(result, signal);
       if (endsMode)
         await this.#agent.setMaintenance(false, {
-          ...this.#writeOptions,
+          timeoutMs: REQUEST_TIMEOUT_MS,
           signal,
           serviceId: this.id,
         });
@@ -278,7 +278,12 @@ class HeartbeatRegistration implements ServiceRegistration {
     const options = { ...this.#writeOptions, signal };
     await this.#agent.registerService({ ...this.#service, ID: this.id, Checks }, options);
     if (reason !== undefined)
-      await this.#agent.setMaintenance(true, { ...options, serviceId: this.id, reason });
+      await this.#agent.setMaintenance(true, {
+        timeoutMs: REQUEST_TIMEOUT_MS,
+        signal,
+        serviceId: this.id,
+        reason,
+      });
     this.#isRegistered = true;
     // The agent keeps a heartbeat across a restart, but not the check's initial status.
     await this.#agent

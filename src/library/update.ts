@@ -3,6 +3,7 @@ import {
   Client,
   KvClient,
   type KvPair,
+  rejectUnknownFields,
   sleepUnlessAborted,
   toBytes,
   warnOnce,
@@ -74,8 +75,10 @@ export async function updateKeys<T>(
     };
     const keys: KeyUpdate = {
       get: async (key) => (writes.get(key) ?? (await read(key)))?.value,
-      put: (key, value, lifetime) =>
-        write(key, { value: toBytes(value), expiresAfter: lifetime?.expiresAfter }),
+      put: (key, value, lifetime) => {
+        rejectUnknownFields("A put in an update", lifetime ?? {}, ["expiresAfter"]);
+        write(key, { value: toBytes(value), expiresAfter: lifetime?.expiresAfter });
+      },
       delete: (key) => write(key, {}),
     };
     const attempt = asPromise(() => change(keys));

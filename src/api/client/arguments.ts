@@ -21,6 +21,27 @@ export function rejectUnknownFields(
     );
 }
 
+/**
+ * Throws `BadRequestError` if one of the fields in `names` is present without a value. Each of them
+ * narrows a write, so an unset variable would make it unconditional, or select more.
+ */
+export function rejectEmptyFields(subject: string, value: object, names: readonly string[]): void {
+  for (const [name, field] of Object.entries(value))
+    if (names.includes(name) && !field && field !== 0 && field !== 0n)
+      throw new BadRequestError(`${subject} has ${name} without a value. Set it, or omit it`);
+}
+
+/** Returns the name of a write's target. Throws `BadRequestError` if it is empty or missing. */
+export function requireName(noun: string, name: string, advice = ""): string {
+  if (name) return name;
+  throw new BadRequestError(`The ${noun} is empty${advice && `. ${advice}`}`);
+}
+
+/** Like `requireName`, for a prefix of keys. */
+export function requirePrefix(prefix: string): string {
+  return requireName("prefix", prefix, "For all keys, use /");
+}
+
 /** Emits a process warning, unless the same one was emitted before. */
 export function warnOnce(message: string): void {
   if (emittedWarnings.has(message) || emittedWarnings.size >= MAX_WARNINGS) return;

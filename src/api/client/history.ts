@@ -1,4 +1,4 @@
-import { KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
   asJsonObjects,
@@ -8,6 +8,7 @@ import {
   writeJson,
 } from "../../lib/util/json.ts";
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
+import { rejectUnknownFields, requirePrefix } from "./arguments.ts";
 import type { CallOptions, Client, Query } from "./client.ts";
 import { isTransient, StatusError } from "./errors.ts";
 import {
@@ -34,7 +35,7 @@ import {
   TRANSACTION_LIMITS,
   UNREACHABLE_INDEX,
 } from "./key-plan.ts";
-import { decodeKvPair, type KvCallOptions, type KvPair } from "./kv.ts";
+import { CALL_OPTIONS, decodeKvPair, type KvCallOptions, type KvPair } from "./kv.ts";
 import { sleepUnlessAborted } from "./sleep.ts";
 import { parseArrayInBatches } from "./split-array.ts";
 
@@ -47,6 +48,8 @@ export interface RestorePlan {
   readonly changeId?: string;
   /** Links the plan to an interrupted run of the same command, so that an undo reverts both. */
   readonly operation?: string;
+  /** Whether the plan is an apply, whose keys belong together. */
+  readonly isApply?: boolean;
 }
 
 export interface UndoPlan extends RestorePlan {
@@ -171,12 +174,17 @@ export class HistoryClient {
     await this.#send("PUT", buildPath("restore", prefix), { ...withQuery(options), body: "[]" });
   }
 
-  /** Plans the return of a prefix, or with `recurse: false` one key, to a point or to entries. */
+  /**
+   * Plans the return of a folder to a point or to entries. A name without a final slash needs
+   * `recurse`, which is true for all keys that begin with it, and false for that one key.
+   */
   async planRestore(
     prefix: string,
     to: HistoryPoint | readonly RestoreEntry[],
     options: KvCallOptions & { recurse?: boolean } = {},
   ): Promise<RestorePlan> {
+    checkWrite("planRestore", prefix, options, ["recurse"]);
+    if (options.recurse === undefined) requireFolder(prefix, "or set recurse to true or false");
     await this.checkWriteAccess(prefix, options);
     const { recurse = true } = options;
     const isPoint = typeof to !== "object" || "toISOString" in to;
@@ -200,12 +208,17 @@ export class HistoryClient {
     };
   }
 
-  /** Plans what `kv apply` does. `values` maps names, which follow the prefix, to their values. */
+  /**
+   * Plans what `kv apply` does. `values` maps names, which follow the prefix, to their values. The
+   * plan deletes the other keys of the folder with `prune`.
+   */
   async planApply(
     prefix: string,
     values: ReadonlyMap<string, Buffer>,
     options: KvCallOptions & { prune?: boolean } = {},
   ): Promise<RestorePlan> {
+    checkWrite("planApply", prefix, options, ["prune"]);
+    if (options.prune) requireFolder(prefix, "or omit prune");
     const start = prefix.replace(/^\//, "");
     const wanted = Array.from(values, ([name, value]) => ({ key: start + name, value, flags: 0n }));
     const folders = listParentFolders(wanted.map(({ key }) => key));
@@ -220,6 +233,7 @@ export class HistoryClient {
       prefix,
       changes: changes.sort(compareKeys),
       purged: [],
+      isApply: true,
       changeId: createChangeId(),
       operation: nameWriteOperation(prefix, wanted),
     };
@@ -243,6 +257,7 @@ export class HistoryClient {
     prefix: string,
     { change, ...options }: KvCallOptions & { change?: string | number | undefined } = {},
   ): Promise<UndoPlan> {
+    checkWrite("planUndo", prefix, options, ["change"]);
     // An empty string usually comes from an unset variable, so it must not mean the default.
     if (change === "") throw new KvorumError("bad-request", "The change to undo is empty");
     const call = withQuery(options, { change });
@@ -264,12 +279,13 @@ export class HistoryClient {
   /**
    * Applies a plan in transactions of up to 500 keys. After a failure, it can be applied again.
    * With `atomic`, the plan must fit in one transaction, and a conflict prevents all its writes.
-   * That is the default for the plan of an undo that fits.
+   * That is the default for an apply or an undo that fits.
    */
   async restore(
     plan: RestorePlan,
     options: KvCallOptions & { atomic?: boolean | undefined } = {},
   ): Promise<RestoreResult> {
+    rejectUnknownFields("restore", options, [...CALL_OPTIONS, "atomic"]);
     const { prefix, changes, changeId = createChangeId(), operation } = plan;
     const atomic = options.atomic ?? isAtomicByDefault(plan);
     const call = withQuery(options, { change: changeId, operation, atomic });
@@ -290,7 +306,11 @@ export class HistoryClient {
       return conflicts;
     };
     if (!atomic) return commitChanges(changes, TRANSACTION_LIMITS, write);
-    return commitAtomically(changes, options.atomic ? isSkipped : blocksUndo, write);
+    return commitAtomically(
+      changes,
+      options.atomic || plan.isApply ? isSkipped : blocksUndo,
+      write,
+    );
   }
 
   /** Turns on durable history for a prefix. Omitted limits stay, or start at `168h` and 64 MiB. */
@@ -298,12 +318,14 @@ export class HistoryClient {
     prefix: string,
     { maxAge, maxBytes, ...options }: KvCallOptions & { maxAge?: string; maxBytes?: number } = {},
   ): Promise<void> {
+    checkWrite("retain", prefix, options, ["maxAge", "maxBytes"]);
     const call = withQuery(options, { "max-age": maxAge, "max-bytes": maxBytes });
     await this.#send("PUT", buildPath("rule", prefix), call);
   }
 
   /** Turns off durable history for a prefix, and deletes it. */
   async stopRetaining(prefix: string, options: KvCallOptions = {}): Promise<void> {
+    checkWrite("stopRetaining", prefix, options, []);
     await this.#send("DELETE", buildPath("rule", prefix), withQuery(options));
   }
 
@@ -321,6 +343,7 @@ export class HistoryClient {
 
   /** Deletes the history of a key, or with `recurse`, of all keys under a prefix. */
   async purge(key: string, options: KvCallOptions & { recurse?: boolean } = {}): Promise<void> {
+    checkWrite("purge", key, options, ["recurse"]);
     const call = withQuery(options, { recurse: options.recurse });
     await this.#send("DELETE", buildPath("versions", key), call);
   }
@@ -396,15 +419,27 @@ export class HistoryClient {
   }
 }
 
+/** Throws `BadRequestError` for an empty prefix, or an option that the method does not take. */
+function checkWrite(method: string, prefix: string, options: object, own: readonly string[]): void {
+  requirePrefix(prefix);
+  rejectUnknownFields(method, options, [...CALL_OPTIONS, ...own]);
+}
+
+/** Throws `BadRequestError` for a prefix such as `shop`, which also selects `shop-orders/`. */
+function requireFolder(prefix: string, alternative: string): void {
+  if (!prefix.endsWith("/"))
+    throw new BadRequestError(`"${prefix}" is not a folder. End it with /, ${alternative}`);
+}
+
 /** Reports whether a plan fits in one transaction. */
 export function isAtomicPlan({ changes }: Pick<RestorePlan, "changes">): boolean {
   const [, second] = splitIntoBatches(changes, TRANSACTION_LIMITS);
   return second === undefined;
 }
 
-/** Reports whether a plan is an undo that fits in one transaction. */
+/** Reports whether a plan is an apply or an undo that fits in one transaction. */
 export function isAtomicByDefault(plan: RestorePlan): boolean {
-  return "reverts" in plan && isAtomicPlan(plan);
+  return (plan.isApply === true || "reverts" in plan) && isAtomicPlan(plan);
 }
 
 /** Throws unless a plan can be applied entirely in one transaction. */

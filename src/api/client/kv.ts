@@ -3,7 +3,7 @@ import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { asString, isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
-import { rejectUnknownFields } from "./arguments.ts";
+import { rejectEmptyFields, rejectUnknownFields, requireName, requirePrefix } from "./arguments.ts";
 import {
   type Answer,
   type CallOptions,
@@ -72,11 +72,18 @@ export interface KvExpiry {
   readonly remainingMs: number;
 }
 
-const CALL_OPTIONS = ["signal", "timeoutMs", "datacenter"];
+export const CALL_OPTIONS: readonly string[] = ["signal", "timeoutMs", "datacenter"];
 const READ_OPTIONS = [...CALL_OPTIONS, "index", "wait", "consistent", "stale", "expiry"];
-const LIFETIME_NAMES = ["expiresAfter", "expires-after"];
-const WRITE_OPTIONS = [...CALL_OPTIONS, "cas", "expiresAfter", "idempotencyKey"];
-const WRITE_PARAMETERS = ["cas", "flags", "acquire", "release", "recurse", "dc", "token"];
+const CONDITIONS = ["cas", "acquire", "release"];
+const COMMON_WRITE_FIELDS = [...CALL_OPTIONS, "cas", "idempotencyKey"];
+/** The fields that the query and the options of each write can have. */
+const WRITE_FIELDS = {
+  put: {
+    query: ["flags", "acquire", "release", "expiresAfter", "expires-after", "dc", "token"],
+    options: ["expiresAfter"],
+  },
+  delete: { query: ["recurse", "dc", "token"], options: [] },
+} as const;
 
 /** Client for the KV API. Methods throw `TransportError` or `StatusError`. */
 export class KvClient {
@@ -179,15 +186,15 @@ export class KvClient {
     query: Query = {},
     options: KvWriteOptions = {},
   ): Promise<Indexed<boolean>> {
-    validateKey(key);
+    validateKey(requireName("key", key));
     const path = buildKvUrlPath(key);
-    const request = { ...this.#buildWriteOptions(query, options), body: value };
+    const request = { ...this.#buildWriteOptions("put", query, options), body: value };
     if (request.query?.["expires-after"] === undefined)
       return parseWriteResponse(await this.#client.ask("PUT", path, request));
     return parseWriteResponse(await callExpiryRoute(this.#client, "PUT", path, request));
   }
 
-  /** Deletes a key, or a prefix with `recurse`. Returns false if `cas` did not match. */
+  /** Deletes a key, or a prefix with `recurse`: `/` for all keys. Returns false if `cas` failed. */
   async delete(key: string, query: Query = {}, options: KvWriteOptions = {}): Promise<boolean> {
     return (await this.deleteIndexed(key, query, options)).value;
   }
@@ -198,17 +205,25 @@ export class KvClient {
     query: Query = {},
     options: KvWriteOptions = {},
   ): Promise<Indexed<boolean>> {
-    const request = this.#buildWriteOptions(query, options);
+    const request = this.#buildWriteOptions("delete", query, options);
+    if (request.query?.["recurse"]) requirePrefix(key);
+    else requireName("key", key);
     return parseWriteResponse(await this.#client.ask("DELETE", buildKvUrlPath(key), request));
   }
 
   /** Combines the arguments of a write. Callers often confuse the query and the options. */
-  #buildWriteOptions(query: Query, options: KvWriteOptions): CallOptions {
+  #buildWriteOptions(verb: "put" | "delete", query: Query, options: KvWriteOptions): CallOptions {
+    const known = WRITE_FIELDS[verb];
+    for (const [subject, value, fields] of [
+      [`The query of a ${verb}`, query, known.query],
+      [`The last argument of a ${verb}`, options, known.options],
+    ] as const) {
+      rejectUnknownFields(subject, value, [...fields, ...COMMON_WRITE_FIELDS]);
+      rejectEmptyFields(subject, value, CONDITIONS);
+    }
     const { signal, timeoutMs, datacenter, recurse, expiresAfter, idempotencyKey, ...rest } =
       query as Query & KvWriteOptions;
-    rejectUnknownFields("The query of a write", rest, [...WRITE_PARAMETERS, ...LIFETIME_NAMES]);
-    rejectUnknownFields("The last argument of a write", options, WRITE_OPTIONS);
-    // The API recurses if the parameter is present, whatever its value.
+    // Consul recurses if the parameter is present, whatever its value.
     const isRecursive = recurse === "" || (Boolean(recurse) && !/^(0|false)$/i.test(`${recurse}`));
     const { cas, datacenter: dc = datacenter } = options as Query;
     const lifetime = expiresAfter ?? (options as Query)["expiresAfter"];

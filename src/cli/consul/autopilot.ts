@@ -114,9 +114,10 @@ export const autopilotSetConfigCommand: Command = {
 
 function applyFlags(config: JsonObject, flags: FlagSet): JsonObject {
   const overrides = SETTINGS.flatMap(({ member, name, kind }): [string, JsonValue][] => {
-    const value = flags.values.get(name);
-    if (value === undefined || typeof value === "object") return [];
-    if (typeof value !== "bigint") return [[member, value]];
+    if (!flags.has(name)) return [];
+    if (kind === "string") return [[member, flags.string(name)]];
+    if (kind === "boolValue") return [[member, flags.bool(name)]];
+    const value = flags.big(name) ?? 0n;
     return [[member, kind === "duration" ? formatDuration(value) : Number(value)]];
   });
   return { ...config, ...Object.fromEntries(overrides) };

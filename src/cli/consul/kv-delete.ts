@@ -10,8 +10,9 @@ import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 
 export const kvDeleteCommand: Command = {
-  usage: "kv delete [options] [KEY_OR_PREFIX]",
-  help: "Deletes a key. Succeeds even if the key does not exist. With -recurse, deletes all keys with the prefix:\n\n    $ kvorum kv delete config/limit\n    $ kvorum kv delete -recurse config/",
+  usage: "kv delete [options] KEY_OR_PREFIX",
+  argumentMessages: { missing: "Error! Missing KEY argument" },
+  help: "Deletes a key. Succeeds even if the key does not exist. With -recurse, deletes all keys with the prefix, or for / all keys:\n\n    $ kvorum kv delete config/limit\n    $ kvorum kv delete -recurse config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     {
@@ -31,7 +32,7 @@ export const kvDeleteCommand: Command = {
     const key = (flags.rest[0] ?? "").replace(/^\//, "");
     if (key === "" && !recurse) return failCommand(terminal, "Error! Missing KEY argument");
     if (cas && index === 0n) return failCommand(terminal, "Must specify -modify-index with -cas!");
-    if (!cas && index !== 0n)
+    if (!cas && flags.has("modify-index"))
       return failCommand(terminal, "Cannot specify -modify-index without -cas!");
     if (cas && recurse) return failCommand(terminal, "Cannot specify both -cas and -recurse!");
     const error = recurse
@@ -41,7 +42,11 @@ export const kvDeleteCommand: Command = {
         : `Error deleting key ${key}`;
     return withApiClient({ flags, terminal, errorPrefix: error }, async (client) => {
       const query = { recurse, ...(cas ? { cas: index } : {}) };
-      const done = await new KvClient(client).delete(key, query, getIdempotencyOptions(flags));
+      const done = await new KvClient(client).delete(
+        key || "/",
+        query,
+        getIdempotencyOptions(flags),
+      );
       if (cas && !done)
         return failCommand(terminal, `Error! Did not delete key ${key}: CAS failed`);
       terminal.print(

@@ -3,7 +3,7 @@ import { indentJson, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
-import { createHiddenKeysError, hasHiddenKeys, requireCompleteList } from "../hidden-by-acls.ts";
+import { checkExport } from "../hidden-by-acls.ts";
 
 export const kvExportCommand: Command = {
   usage: "kv export [options] [KEY_OR_PREFIX]",
@@ -13,7 +13,7 @@ export const kvExportCommand: Command = {
     {
       name: "allow-incomplete",
       kind: "bool",
-      help: "Succeeds even if ACLs hide all keys, and does not mark an empty or partial export as incomplete.",
+      help: "Succeeds even if ACLs hide keys, and does not mark an empty export as incomplete.",
     },
     {
       name: "folder-markers",
@@ -31,7 +31,7 @@ export const kvExportCommand: Command = {
     {
       name: "require-complete",
       kind: "bool",
-      help: "Fails if there are no keys, or ACLs hide any.",
+      help: "Fails if there are no keys.",
     },
   ],
   async run(flags, terminal) {
@@ -63,12 +63,8 @@ export const kvExportCommand: Command = {
           if (lines.length > 0) terminal.print(lines.join("\n"));
         }
         const isEmpty = last === undefined;
-        const isPartial = await hasHiddenKeys(client, prefix, isEmpty);
-        if (flags.bool("require-complete")) requireCompleteList(prefix, { isEmpty, isPartial });
-        if (isPartial && isEmpty && !flags.bool("allow-incomplete"))
-          throw createHiddenKeysError(prefix, "add -allow-incomplete");
+        await checkExport(client, prefix, isEmpty, { flags, terminal });
         terminal.print(isEmpty ? "[]" : `${last}\n]`);
-        if (isPartial) terminal.error("Omitted the keys that the token cannot read");
         return 0;
       },
     );

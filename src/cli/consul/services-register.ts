@@ -48,11 +48,11 @@ until "kvorum services deregister".
       return failCommand(terminal, "Service registration requires arguments or -id, not both.");
     if (!usesFlags && flags.rest.length === 0)
       return failCommand(terminal, "Service registration requires at least one argument or flags.");
-    const ignored = servicesRegisterCommand.flags?.filter(
-      ({ name }) => !usesFlags && flags.has(name),
+    const ignored = servicesRegisterCommand.flags?.find(
+      ({ name }) => !usesFlags && name !== NAMESPACE_FLAG.name && flags.has(name),
     );
-    for (const { name } of ignored ?? [])
-      terminal.error(`Warning: ignoring -${name}, because the files define the services`);
+    if (ignored !== undefined)
+      return failCommand(terminal, `The files define the services, so omit -${ignored.name}`);
     const services = usesFlags
       ? [buildServiceFromFlags(flags)]
       : await loadServiceDefinitions(flags.rest, terminal);

@@ -7,6 +7,7 @@ import { failCommand } from "../command-helpers.ts";
 import { DEFAULT_CONTEXT } from "../context/store.ts";
 import { withEscapedOutput } from "../escape.ts";
 import { FlagError, FlagSet, HelpRequest } from "../flags.ts";
+import { describeIgnoredInput } from "../ignored-input.ts";
 import { wrapText } from "../usage.ts";
 import { ENGINE_API_PREFIX, EngineApiClient, EngineResponseError } from "./engine-api.ts";
 import { type DockerFlag, parseDockerFlags } from "./flags.ts";
@@ -71,8 +72,8 @@ export async function runDockerCommand(
       for (const sentence of misplaced) terminal.error(`\n${sentence}`);
       return 1;
     }
-    // As in Docker, a word after the image belongs to the container, even if it is also an option.
-    for (const sentence of misplaced) terminal.error(`Warning: ${sentence}`);
+    const ignored = misplaced[0] ?? describeIgnoredInput(syntax, parsed, "--");
+    if (ignored !== undefined) throw new FlagError(ignored);
     const flags = new FlagSet(parsed);
     const socket = flags.string("engine-api", getEnvVariable(terminal.env, "ENGINE_API") ?? "");
     const env = {

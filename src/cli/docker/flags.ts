@@ -34,14 +34,11 @@ export function parseDockerFlags(
   { interspersed, findAlternative }: FlagParserOptions,
 ): ParsedFlags {
   const reading = new FlagParser(specs, args);
+  const { values, overriding } = reading;
   const rest: string[] = [];
   for (let word = reading.next(); word !== undefined; word = reading.next()) {
     if (word === "--")
-      return {
-        values: reading.values,
-        rest: [...rest, ...reading.remaining()],
-        hasSeparator: true,
-      };
+      return { values, overriding, rest: [...rest, ...reading.remaining()], hasSeparator: true };
     const [flag = ""] = word.split("=");
     const alternative = specs.some(({ name }) => `--${name}` === flag)
       ? undefined
@@ -49,13 +46,14 @@ export function parseDockerFlags(
     if (alternative !== undefined) throw new FlagError(`${flag} is not supported: ${alternative}`);
     if (word.startsWith("-") && word !== "-") reading.flag(word);
     else if (interspersed) rest.push(word);
-    else return { values: reading.values, rest: [word, ...reading.remaining()] };
+    else return { values, overriding, rest: [word, ...reading.remaining()] };
   }
-  return { values: reading.values, rest };
+  return { values, overriding, rest };
 }
 
 class FlagParser {
   readonly values = new Map<string, FlagValue>();
+  readonly overriding: string[] = [];
   readonly #byName: ReadonlyMap<string, DockerFlag>;
   readonly #byLetter: ReadonlyMap<string, DockerFlag>;
   readonly #args: readonly string[];
@@ -119,9 +117,13 @@ class FlagParser {
 
   #store(spec: DockerFlag, text: string): void {
     const before = this.values.get(spec.name);
-    if (spec.kind === "strings")
+    if (spec.kind === "strings") {
       this.values.set(spec.name, [...(typeof before === "object" ? before : []), text]);
-    else this.values.set(spec.name, parseValue(spec, text));
+      return;
+    }
+    const value = parseValue(spec, text);
+    if (before !== undefined && before !== value) this.overriding.push(spec.name);
+    this.values.set(spec.name, value);
   }
 }
 

@@ -120,8 +120,8 @@ export const kvRetainCommand: Command = {
     return withHistory(flags, terminal, async (history, prefix) => {
       const isOff = flags.bool("off");
       const size = flags.has("max-size") && { maxBytes: parseSize(flags.string("max-size")) };
-      if (isOff) await history.stopRetaining(prefix);
-      else await history.retain(prefix, { maxAge: flags.string("max-age"), ...size });
+      if (isOff) await history.stopRetaining(prefix || "/");
+      else await history.retain(prefix || "/", { maxAge: flags.string("max-age"), ...size });
       terminal.print(`Success! Durable history is ${isOff ? "off" : "on"} for: ${prefix || "/"}`);
       const rule = (await tryListRules(history)).find((each) => each.prefix === prefix);
       if (rule !== undefined && rule.keyBytes > rule.maxBytes)
@@ -168,7 +168,7 @@ export const kvPurgeHistoryCommand: Command = {
       const recurse = isPrefix(key, flags);
       const [latest] = recurse ? [] : await history.versions(key, { limit: 1 });
       // Other servers may remember more than the leader, so the purge runs in any case.
-      await history.purge(key, { recurse });
+      await history.purge(key || "/", { recurse });
       if (latest?.action === "start" || latest?.action === "purge")
         terminal.error(
           `Warning: no key named ${escapeToSingleLine(key)} had any history. To purge a prefix, end it with /`,

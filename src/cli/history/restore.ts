@@ -57,7 +57,7 @@ function keepExistingKeys(plan: RestorePlan): RestorePlan {
   return { ...plan, changes };
 }
 
-/** Plans for a key or a prefix. A name that is no key, either now or in the target, is a prefix. */
+/** Plans for a key or a prefix. A name that is no key, either now or in the target, is a folder. */
 async function planRestore(
   history: HistoryClient,
   name: string,
@@ -65,18 +65,20 @@ async function planRestore(
   { flags, terminal }: CommandContext,
 ): Promise<RestorePlan> {
   const recurse = isPrefix(name, flags);
-  const plan = await history.planRestore(name, target, { recurse });
+  const plan = await history.planRestore(name || "/", target, { recurse });
   if (recurse || flags.has("recurse")) return plan;
+  const folder = `${name}/`;
+  const folderTarget =
+    typeof target === "string" ? target : target.filter(({ key }) => key.startsWith(folder));
   const shownName = escapeToSingleLine(name);
   if (plan.changes.length === 0 && !(await isKnownKey(history, name))) {
-    terminal.error(`No key is named ${shownName}, so it is taken as a prefix`);
-    return history.planRestore(name, target);
+    terminal.error(`No key is named ${shownName}, so it is taken as the folder ${shownName}/`);
+    return history.planRestore(folder, folderTarget);
   }
-  const wider = await history.planRestore(name, target).catch(ignoreOperationalError);
-  const others = wider?.changes.filter(({ key }) => key !== name) ?? [];
-  if (others.length > 0)
+  const others = await history.planRestore(folder, folderTarget).catch(ignoreOperationalError);
+  if (others?.changes.length)
     terminal.error(
-      `Warning: this restores only the key ${shownName}. To also restore ${formatKeyCount(others.length)} with that prefix, add -recurse`,
+      `Warning: this restores only the key ${shownName}. To restore ${formatKeyCount(others.changes.length)} in its folder, name ${shownName}/`,
     );
   return plan;
 }

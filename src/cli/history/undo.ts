@@ -135,7 +135,7 @@ async function planUndo(
   terminal: Terminal,
 ): Promise<RestorePlan> {
   const prefix = key ?? folder;
-  const plan = await history.planUndo(prefix, { change });
+  const plan = await history.planUndo(prefix || "/", { change });
   const { index, time, writer } = plan.reverts;
   const details = [`index ${index}`, time, writer && `token ${writer}`].filter(Boolean);
   terminal.print(`Change to undo: ${details.join(", ")}`);

@@ -1,5 +1,11 @@
-import { HistoryClient } from "../../api/client/index.ts";
-import { BadRequestError } from "../../lib/util/errors.ts";
+import {
+  type Client,
+  HistoryClient,
+  KvClient,
+  type RestoreChange,
+} from "../../api/client/index.ts";
+import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
+import { BadRequestError, ignoreOperationalError } from "../../lib/util/errors.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { type CommandContext, failCommand, runWithClient } from "../command-helpers.ts";
@@ -15,10 +21,19 @@ import { isReadOnlyRun, PLAN_FLAGS, runPlan, shouldHideValues } from "./run-plan
 import type { SourceOptions } from "./source-file.ts";
 import { type KeyTree, parseListStyle, toFolderPrefix, validateTreeKey } from "./tree.ts";
 
+/** The keys of a source, and what it says about the keys that it lacks. */
+interface Source {
+  readonly entries: KeyTree;
+  /** The start of the names of each list's items. Items that the source lacks are always deleted. */
+  readonly itemPrefixes?: ReadonlySet<string>;
+  /** The files and folders that were skipped. Their keys are never deleted. */
+  readonly skipped?: readonly string[];
+}
+
 export const kvApplyCommand: Command = {
   usage: "kv apply [options] PREFIX SOURCE",
   argumentMessages: { hidesStray: shouldHideValues },
-  help: "Writes the keys under a prefix from SOURCE, which is a YAML or JSON file, a folder with one file for each key, or - for standard input. Shows the difference and asks first. Existing keys keep their flags, and become permanent. Keys that are locked, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv apply config/ config.yaml\n    $ kvorum kv apply -check -prune config/ config.yaml\n\nWith -document, PREFIX is one key, which gets the whole file as JSON:\n\n    $ kvorum kv apply -document shop/settings shop.yaml",
+  help: "Writes the keys under a prefix from SOURCE, which is a YAML or JSON file, a folder with one file for each key, or - for standard input. Shows the difference and asks first. Existing keys keep their flags, and become permanent. If a key is locked, or changes after the difference was shown, writes nothing, and exits with 2. With -atomic=false, or if the apply needs several transactions, writes the other keys:\n\n    $ kvorum kv apply config/ config.yaml\n    $ kvorum kv apply -check -prune config/ config.yaml\n\nWith -document, PREFIX is one key, which gets the whole file as JSON:\n\n    $ kvorum kv apply -document shop/settings shop.yaml",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     ...PLAN_FLAGS,
@@ -35,7 +50,7 @@ export const kvApplyCommand: Command = {
     {
       name: "empty-mapping",
       kind: "string",
-      help: "The value to store for {}, such as true for Traefik. By default, {} gives no key.",
+      help: "The value to store for {}, such as true for Traefik. By default, {} is an error.",
     },
     {
       name: "lists",
@@ -51,13 +66,7 @@ export const kvApplyCommand: Command = {
     { name: "yes", kind: "bool", help: "Applies without asking." },
   ],
   run: runWithClient("Error", async (client, flags, terminal) => {
-    const [name, source] = flags.rest;
-    // An unset shell variable must not select the whole store.
-    if (!name || !source)
-      return failCommand(
-        terminal,
-        "Error! Expected options, PREFIX and SOURCE, as in: kv apply -yes config/ config.yaml",
-      );
+    const [name = "", source = ""] = flags.rest;
     validateDocumentFlags(name, flags);
     if (flags.bool("print")) {
       terminal.print(await readDocument(source, { flags, terminal }));
@@ -68,18 +77,25 @@ export const kvApplyCommand: Command = {
       return failCommand(terminal, "Error! To apply standard input, add -yes or -dry-run");
     const isDocument = flags.bool("document");
     const prefix = isDocument ? name.replace(/^\/+/, "") : toFolderPrefix(name);
-    const entries = isDocument
-      ? new Map([["", Buffer.from(await readDocument(source, { flags, terminal }))]])
+    const content: Source = isDocument
+      ? { entries: new Map([["", Buffer.from(await readDocument(source, { flags, terminal }))]]) }
       : await readTree(source, { flags, terminal });
+    const { entries } = content;
     const tree = removeIncompleteMarks(entries);
     const isIncomplete = tree.size < entries.size;
     for (const path of tree.keys()) validateTreeKey(prefix + path);
     const history = new HistoryClient(client);
     if (!isReadOnly) await history.checkWriteAccess(prefix);
-    const fullPlan = await history.planApply(prefix, tree, { prune: !isDocument });
-    const writes = fullPlan.changes.filter(({ action }) => action !== "delete");
-    const plan = flags.bool("prune") ? fullPlan : { ...fullPlan, changes: writes };
-    if (isIncomplete && plan.changes.some(({ action }) => action === "delete"))
+    await rejectOtherForm(client, prefix, isDocument);
+    const fullPlan = await history.planApply(prefix || "/", tree, { prune: !isDocument });
+    const getPath = ({ key }: RestoreChange): string => key.slice(prefix.length);
+    const differences = fullPlan.changes.filter((change) => !isSkipped(getPath(change), content));
+    const changes = differences.filter(
+      (change) =>
+        change.action !== "delete" || flags.bool("prune") || isListItem(getPath(change), content),
+    );
+    const plan = { ...fullPlan, changes };
+    if (isIncomplete && changes.some(({ action }) => action === "delete"))
       throw new BadRequestError(
         `Cannot prune, because the source is an export that was empty or lacked hidden keys. Omit -prune, or complete the source and remove its entry ${INCOMPLETE_MARK_TITLE}`,
       );
@@ -89,7 +105,7 @@ export const kvApplyCommand: Command = {
       terminal.error(
         `Warning: the token cannot read all keys under "${escapeToSingleLine(prefix)}", so hidden keys count as missing. Use a token that can, or a narrower prefix`,
       );
-    const keptCount = fullPlan.changes.length - plan.changes.length;
+    const keptCount = differences.length - changes.length;
     if (keptCount > 0 && !isIncomplete)
       terminal.error(
         `Warning: the source lacks ${formatKeyCount(keptCount)} under ${escapeToSingleLine(prefix) || "/"}. To delete such keys, add -prune`,
@@ -97,6 +113,52 @@ export const kvApplyCommand: Command = {
     return runPlan(plan, { flags, terminal, command: "apply", history });
   }),
 };
+
+function isSkipped(path: string, { skipped = [] }: Source): boolean {
+  return skipped.some((name) => path === name || path.startsWith(`${name}/`));
+}
+
+/** Reports whether a key is an item of one of the source's lists, or a part of such an item. */
+function isListItem(path: string, { itemPrefixes }: Source): boolean {
+  const positions = path.matchAll(/(?<=\/)\d+(?=\/|$)|(?<=\[)\d+\](?=[/[]|$)/g);
+  return [...positions].some(({ index }) => itemPrefixes?.has(path.slice(0, index)));
+}
+
+/**
+ * Throws `BadRequestError` for a folder whose name is a document, or a new document whose name is a
+ * folder. The programs that read the stored form would not see the apply.
+ */
+async function rejectOtherForm(client: Client, prefix: string, isDocument: boolean): Promise<void> {
+  const key = prefix.replace(/\/$/, "");
+  if (key === "") return;
+  const kv = new KvClient(client);
+  const shown = escapeToSingleLine(key);
+  // A token for one form may not cover the other.
+  const stored = (await kv.get(key).catch(ignoreOperationalError))?.value;
+  if (!isDocument) {
+    if (stored === undefined || !isJsonDocument(stored.value)) return;
+    throw new BadRequestError(
+      `${shown} is a document, and its readers would not see a folder. Add -document, or first delete the key ${shown}`,
+    );
+  }
+  if (stored !== undefined) return;
+  const page = { limit: 1, after: `${key}/` };
+  const keys = await kv.keysPage(`${key}/`, "", page).catch(ignoreOperationalError);
+  if (keys?.value.length)
+    throw new BadRequestError(
+      `${shown} is a folder, and its readers would not see a document. Omit -document, choose another name, or first run: kvorum kv delete -recurse ${shown}/`,
+    );
+}
+
+function isJsonDocument(value: Buffer): boolean {
+  try {
+    const parsed = parseJsonFile(value.toString());
+    return typeof parsed === "object" && parsed !== null;
+  } catch (error) {
+    if (error instanceof JsonSyntaxError) return false;
+    throw error;
+  }
+}
 
 /** Throws `BadRequestError` for a key or an option that does not fit the chosen form. */
 function validateDocumentFlags(key: string, flags: FlagSet): void {
@@ -146,25 +208,30 @@ async function readDocument(source: string, { flags, terminal }: CommandContext)
   return parseSettingsDocument(await readTextFile(path), path, options);
 }
 
-/** Reads the keys of a source, and warns of each part that gives no key. */
-async function readTree(source: string, { flags, terminal }: CommandContext): Promise<KeyTree> {
-  const onOmitted = (name: string, reason: string): void =>
-    terminal.error(`Warning: ${escapeToSingleLine(name)} gives no key, because ${reason}`);
+/** Reads the keys of a source, and warns of each file or folder that gives no key. */
+async function readTree(source: string, { flags, terminal }: CommandContext): Promise<Source> {
+  const itemPrefixes = new Set<string>();
   const options: TreeOptions = {
     ...createSourceOptions({ flags, terminal }),
     lists: parseListStyle(flags),
     emptyMapping: flags.has("empty-mapping") ? flags.string("empty-mapping") : undefined,
-    onOmitted,
+    onList: (itemPrefix) => itemPrefixes.add(itemPrefix),
   };
-  if (source === "-") return parseKeyTree(await readStdinText(terminal), "standard input", options);
+  const parse = (text: string, file: string): Source => ({
+    entries: parseKeyTree(text, file, options),
+    itemPrefixes,
+  });
+  if (source === "-") return parse(await readStdinText(terminal), "standard input");
   const path = resolveSourcePath(source, { flags, terminal });
-  if (!(await isDirectory(path))) return parseKeyTree(await readTextFile(path), path, options);
+  if (!(await isDirectory(path))) return parse(await readTextFile(path), path);
   if (flags.has("lists") || flags.has("empty-mapping"))
     throw new BadRequestError(
       "A folder's files are stored whole, so -lists and -empty-mapping do not apply",
     );
-  const files = await readFolder(path, onOmitted);
+  const { files, hidden } = await readFolder(path, (name, reason) =>
+    terminal.error(`Warning: ${escapeToSingleLine(name)} gives no key, because ${reason}`),
+  );
   // A failed checkout must not prune the whole prefix.
   if (files.size === 0) throw new BadRequestError(`${path} has no files`);
-  return files;
+  return { entries: files, skipped: hidden };
 }

@@ -11,7 +11,7 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import { type NestedValue, nestKeys } from "../../lib/util/nest-keys.ts";
 import type { CommandContext } from "../command-helpers.ts";
 import { escapeControlCharacters } from "../escape.ts";
-import { createHiddenKeysError, hasHiddenKeys, requireCompleteList } from "../hidden-by-acls.ts";
+import { checkExport } from "../hidden-by-acls.ts";
 import { formatKeyCount } from "../history/common.ts";
 import { writeOutputFolder } from "../output-file.ts";
 import { addIncompleteMark } from "./incomplete-mark.ts";
@@ -48,7 +48,8 @@ export async function exportTree(
     }
   const nestsMarkers = flags.bool("folder-markers");
   if (!nestsMarkers) omitFolderKeys(tree, { flags, terminal });
-  const output = await markIfIncomplete(client, prefix, tree, { flags, terminal });
+  await checkExport(client, prefix, tree.size === 0, { flags, terminal });
+  const output = markIfEmpty(prefix, tree, { flags, terminal });
   if (directory === "") {
     const formatTree = format === "yaml" ? formatYamlTree : formatJsonTree;
     terminal.write(formatTree(output, lists, nestsMarkers));
@@ -65,28 +66,10 @@ export async function exportTree(
   return 0;
 }
 
-/**
- * Marks an export that is empty or lacks hidden keys, because applying it with `-prune` would delete
- * every key that it lacks. Rejects if ACLs hide all keys. `-allow-incomplete` turns off both.
- */
-async function markIfIncomplete(
-  client: Client,
-  prefix: string,
-  tree: KeyTree,
-  { flags, terminal }: CommandContext,
-): Promise<KeyTree> {
-  const isEmpty = tree.size === 0;
-  const isPartial = await hasHiddenKeys(client, prefix, isEmpty);
-  if (flags.bool("require-complete")) requireCompleteList(prefix, { isEmpty, isPartial });
-  if (!isPartial && !isEmpty) return tree;
-  const reason = isPartial
-    ? "Omitted the keys that the token cannot read"
-    : `No keys to export under "${prefix}"`;
-  if (flags.bool("allow-incomplete")) {
-    if (isPartial) terminal.error(reason);
-    return tree;
-  }
-  if (isPartial && isEmpty) throw createHiddenKeysError(prefix, "add -allow-incomplete");
+/** Marks an empty export, because applying it with `-prune` would delete every key. */
+function markIfEmpty(prefix: string, tree: KeyTree, { flags, terminal }: CommandContext): KeyTree {
+  if (tree.size > 0 || flags.bool("allow-incomplete")) return tree;
+  const reason = `No keys to export under "${prefix}"`;
   terminal.error(
     `${reason}. The export is marked as incomplete, so that kv apply cannot prune with it. To omit the mark, add -allow-incomplete`,
   );

@@ -1,5 +1,5 @@
-// An export that is empty or lacks hidden keys has one extra entry, which prevents a prune. Unlike
-// a comment, an entry fits every form of export, and survives an edit with a tool such as jq.
+// An empty export has one extra entry, which prevents a prune. Unlike a comment, an entry fits
+// every form of export, and survives an edit with a tool such as jq.
 import type { KeyTree } from "./tree.ts";
 
 export const INCOMPLETE_MARK_TITLE = "incomplete-export";

@@ -30,7 +30,7 @@ export function parseSettingsDocument(text: string, file: string, options: Sourc
 
 function formatNode(source: SourceFile, node: unknown, path: readonly string[]): string {
   if (isScalar(node)) {
-    source.warnOfTruncatedValue(path.join("/"), node);
+    source.rejectTruncatedValue(path.join("/"), node);
     return formatScalar(source, node);
   }
   const formatChild = (child: unknown, name: string): string =>

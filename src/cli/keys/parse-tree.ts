@@ -6,10 +6,10 @@ const JSON_LITERAL = /^(true|false|null|-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?)$/
 
 export interface TreeOptions extends SourceOptions {
   readonly lists?: ListStyle;
-  /** The value that an empty mapping gets. Without it, an empty mapping gives no key. */
+  /** The value that an empty mapping gets. Without it, an empty mapping is an error. */
   readonly emptyMapping?: string | undefined;
-  /** Receives each part of the source that gives no key. */
-  readonly onOmitted?: (path: string, reason: string) => void;
+  /** Receives the start of the names of each list's items, if they are separate keys. */
+  readonly onList?: (itemPrefix: string) => void;
 }
 
 /**
@@ -43,7 +43,7 @@ class TreeParser {
 
   /** Adds the keys of a node, whose `name` follows the path of its parent. */
   #addNode(name: string, node: unknown, parent = ""): void {
-    const { lists = "json", onOmitted } = this.#options;
+    const { lists = "json", onList } = this.#options;
     const path = parent + name;
     const folder = name.endsWith("/") ? path : `${path}/`;
     if (isMap(node)) {
@@ -51,22 +51,26 @@ class TreeParser {
       if (members.size === 0) this.#addEmptyMapping(path, node);
       for (const [childName, child] of members) this.#addNode(childName, child, folder);
     } else if (isSeq(node) && lists !== "json") {
-      if (node.items.length === 0) onOmitted?.(path, "it is an empty list");
+      onList?.(lists === "numbered" ? folder : `${path}[`);
       for (const [at, item] of node.items.entries())
         this.#addNode(
           lists === "numbered" ? folder + at : `${path}[${at}]`,
           this.#source.resolve(item),
         );
     } else {
-      this.#source.warnOfTruncatedValue(path, node);
+      this.#source.rejectTruncatedValue(path, node);
       this.#addValue(path, this.#readValue(node), node);
     }
   }
 
   #addEmptyMapping(path: string, node: unknown): void {
-    const { emptyMapping, onOmitted } = this.#options;
-    if (emptyMapping !== undefined) this.#addValue(path, Buffer.from(emptyMapping), node);
-    else onOmitted?.(path, "it is an empty mapping. To store a value, add -empty-mapping=true");
+    const { emptyMapping } = this.#options;
+    if (emptyMapping === undefined)
+      this.#source.fail(
+        node,
+        `"${path}" is an empty mapping, which gives no key. Remove it, or store a value with -empty-mapping=true`,
+      );
+    this.#addValue(path, Buffer.from(emptyMapping), node);
   }
 
   #addValue(path: string, value: Buffer, node: unknown): void {

@@ -4,6 +4,7 @@ import {
   type HistoryClient,
   isAtomicByDefault,
   isAtomicPlan,
+  isSkipped,
   type RestorePlan,
   type RestoreResult,
   validateAtomicPlan,
@@ -20,8 +21,6 @@ import { printDifference } from "./difference.ts";
 
 /** The exit code if keys still differ from their source. */
 const EXIT_DIFFERENT = 2;
-/** Other clients may write a key right after an apply, so its latest version is not enough. */
-const PARTIAL_UNDO_HINT = "To revert only the keys without a conflict, add -atomic=false";
 const WORDING = {
   apply: { question: "Apply these changes?", done: "Applied" },
   import: { question: undefined, done: "Imported" },
@@ -58,8 +57,15 @@ export function shouldHideValues(flags: FlagSet, { isOutputTty }: Terminal): boo
   return flags.bool("hide-values", !showsByDefault);
 }
 
-function isBlockedUndo(plan: RestorePlan, flags: FlagSet): boolean {
-  return !flags.has("atomic") && isAtomicByDefault(plan) && plan.changes.some(blocksUndo);
+/** Reports whether a plan is atomic by default, and already has a conflict. */
+function isBlocked(plan: RestorePlan, flags: FlagSet): boolean {
+  const blocks = plan.isApply ? isSkipped : blocksUndo;
+  return !flags.has("atomic") && isAtomicByDefault(plan) && plan.changes.some(blocks);
+}
+
+function formatPartialHint(command: PlanContext["command"]): string {
+  const verb = command === "undo" ? "revert" : "write";
+  return `To ${verb} only the keys without a conflict, add -atomic=false`;
 }
 
 /** Shows a plan, commits it if the flags or the user say so, and returns the exit code. */
@@ -72,7 +78,7 @@ export async function runPlan(plan: RestorePlan, context: PlanContext): Promise<
     const hasDrift = flags.bool("check") && plan.changes.length > 0;
     return hasDrift || plan.purged.length > 0 ? EXIT_DIFFERENT : 0;
   }
-  const asks = question !== undefined && !isBlockedUndo(plan, flags);
+  const asks = question !== undefined && !isBlocked(plan, flags);
   if (asks && !flags.bool("yes") && !(await confirm(question)))
     return failCommand(
       terminal,
@@ -88,7 +94,9 @@ export async function runPlan(plan: RestorePlan, context: PlanContext): Promise<
     reportConflicts(result, terminal) || (plan.purged.length > 0 ? EXIT_DIFFERENT : 0);
   terminal.print(exitCode === 0 ? `Success! ${summary}` : summary);
   if (result.restored === 0 && flags.bool("atomic", isAtomicByDefault(plan))) {
-    const reason = flags.has("atomic") ? "of -atomic" : `an undo is atomic. ${PARTIAL_UNDO_HINT}`;
+    const reason = flags.has("atomic")
+      ? "of -atomic"
+      : `an ${command} is atomic. ${formatPartialHint(command)}`;
     terminal.error(`Nothing was written, because ${reason}`);
   }
   if (command === "apply" && result.restored > 0) printUndoCommand(plan, context);
@@ -122,8 +130,8 @@ function showPlan(plan: RestorePlan, { flags, terminal, command }: PlanContext):
     const name = escapeToSingleLine(`${recurse ? "keys under " : ""}${keyBytes}`);
     terminal.error(`Skipped, because the history was purged: ${name}`);
   }
-  if (isReadOnlyRun(flags) && isBlockedUndo(plan, flags))
-    terminal.error(`This undo would write nothing. ${PARTIAL_UNDO_HINT}`);
+  if (isReadOnlyRun(flags) && isBlocked(plan, flags))
+    terminal.error(`This ${command} would write nothing. ${formatPartialHint(command)}`);
   if (flags.bool("atomic")) validateAtomicPlan(plan);
   if (!isAtomicPlan(plan))
     terminal.error("This change needs several transactions, so readers will see it in parts");

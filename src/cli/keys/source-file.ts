@@ -162,14 +162,15 @@ export class SourceFile {
     return target;
   }
 
-  /** Warns of text such as `color: #fff`. An intended comment usually has a space after its `#`. */
-  warnOfTruncatedValue(path: string, node: unknown): void {
-    if (isSeq(node)) for (const item of node.items) this.warnOfTruncatedValue(path, item);
-    if (isMap(node)) for (const { value } of node.items) this.warnOfTruncatedValue(path, value);
+  /** Refuses text such as `color: #fff`. An intended comment usually has a space after its `#`. */
+  rejectTruncatedValue(path: string, node: unknown): void {
+    if (isSeq(node)) for (const item of node.items) this.rejectTruncatedValue(path, item);
+    if (isMap(node)) for (const { value } of node.items) this.rejectTruncatedValue(path, value);
     if (!isScalar(node) || node.type !== Scalar.PLAIN) return;
     if (!/^[ \t]*#+[^\s#]/.test(this.#text.slice(node.range?.[1]))) return;
     const effect = node.value ? "ends before the #" : "is empty";
-    this.#options.onWarning?.(
+    this.fail(
+      node,
       `a value of ${path} ${effect}, because # starts a comment. Quote the value, or put a space after the #`,
     );
   }

@@ -108,8 +108,9 @@ export const recoverCommand: Command = {
       if (flags.has("out")) return saveSnapshot(options, flags, request, reporter);
       return EXIT_CODES[await recoverStoppedServer(options, request, reporter)];
     }
-    for (const name of ["address", "data-key-file"].filter((each) => flags.has(each)))
-      terminal.error(`Ignoring -${name}, because the running agent uses its own settings`);
+    const ignored = ["address", "data-key-file"].find((name) => flags.has(name));
+    if (ignored !== undefined)
+      throw new BadRequestError(`the running agent uses its own settings, so omit -${ignored}`);
     const ask = (): Promise<Outcome> => askAgent(platform, directory, request, reporter);
     return EXIT_CODES[await runAsDirectoryOwner(join(directory, "raft"), ask)];
   }),

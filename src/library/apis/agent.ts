@@ -1,6 +1,5 @@
-import type { Client } from "../../api/client/index.ts";
-import { BadRequestError } from "../../lib/util/errors.ts";
-import { type ReadOptions, type RequestOptions, send, write } from "./request.ts";
+import { type Client, rejectEmptyFields } from "../../api/client/index.ts";
+import { encodeName, type ReadOptions, type RequestOptions, send, write } from "./request.ts";
 import type {
   CheckDefinition,
   CheckStatus,
@@ -48,13 +47,14 @@ export class AgentApi {
       this.#client,
       { path: "/v1/agent/service/register", query, body: service },
       options,
+      ["owner"],
     );
   }
 
   /** Removes a service and its checks. */
   async deregisterService(id: string, options: OwnerOptions = {}): Promise<void> {
-    const path = `/v1/agent/service/deregister/${encodeURIComponent(id)}`;
-    await write(this.#client, { path, query: { owner: options.owner } }, options);
+    const path = `/v1/agent/service/deregister/${encodeName("service ID", id)}`;
+    await write(this.#client, { path, query: { owner: options.owner } }, options, ["owner"]);
   }
 
   /** Registers a check of the node, or of the service named by `ServiceID`. */
@@ -66,12 +66,13 @@ export class AgentApi {
     },
     options: RequestOptions = {},
   ): Promise<void> {
+    rejectEmptyFields("A check", check, ["ServiceID"]);
     await write(this.#client, { path: "/v1/agent/check/register", body: check }, options);
   }
 
   /** Removes a check. */
   async deregisterCheck(id: string, options: RequestOptions = {}): Promise<void> {
-    const path = `/v1/agent/check/deregister/${encodeURIComponent(id)}`;
+    const path = `/v1/agent/check/deregister/${encodeName("check ID", id)}`;
     await write(this.#client, { path }, options);
   }
 
@@ -81,9 +82,9 @@ export class AgentApi {
     result: { readonly Status: CheckStatus; readonly Output?: string },
     options: OwnerOptions = {},
   ): Promise<void> {
-    const path = `/v1/agent/check/update/${encodeURIComponent(id)}`;
+    const path = `/v1/agent/check/update/${encodeName("check ID", id)}`;
     const query = { owner: options.owner };
-    await write(this.#client, { path, query, body: result, urgent: true }, options);
+    await write(this.#client, { path, query, body: result, urgent: true }, options, ["owner"]);
   }
 
   /** Turns maintenance mode on or off, for the service named by `serviceId` or for the node. */
@@ -92,14 +93,13 @@ export class AgentApi {
     options: RequestOptions & { readonly serviceId?: string; readonly reason?: string } = {},
   ): Promise<void> {
     const { serviceId, reason } = options;
-    const misnamed = Object.keys(options).find((name) => /^(id|service(_?id)?)$/i.test(name));
-    if (misnamed !== undefined && !("serviceId" in options))
-      throw new BadRequestError(`Unknown option ${misnamed}. Name a service with serviceId`);
+    rejectEmptyFields("setMaintenance", options, ["serviceId"]);
     const path =
       serviceId === undefined
         ? "/v1/agent/maintenance"
         : `/v1/agent/service/maintenance/${encodeURIComponent(serviceId)}`;
-    await write(this.#client, { path, query: { enable: String(enable), reason } }, options);
+    const query = { enable: String(enable), reason };
+    await write(this.#client, { path, query }, options, ["serviceId", "reason"]);
   }
 
   async #get<T>(

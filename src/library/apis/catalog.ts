@@ -2,10 +2,14 @@ import {
   type Client,
   type ExternalService,
   type Indexed,
+  normalizeFieldCase,
   registerExternalService,
+  rejectEmptyFields,
+  rejectUnknownFields,
+  requireName,
 } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { type ReadOptions, type RequestOptions, read, write } from "./request.ts";
+import { REQUEST_OPTIONS, type ReadOptions, type RequestOptions, read, write } from "./request.ts";
 import type {
   CatalogNode,
   CatalogService,
@@ -81,6 +85,7 @@ export class CatalogApi {
    * Registers a service that the agents with `enable_external_checks` check. Returns its node's name.
    */
   async registerExternal(service: ExternalService, options: RequestOptions = {}): Promise<string> {
+    rejectUnknownFields("registerExternal", options, REQUEST_OPTIONS);
     const { signal, timeoutMs } = options;
     const limits = { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
     return registerExternalService(this.#client, service, limits);
@@ -91,17 +96,19 @@ export class CatalogApi {
     target: { readonly Node: string; readonly ServiceID?: string; readonly CheckID?: string },
     options: RequestOptions = {},
   ): Promise<void> {
-    rejectMisnamedTarget(target);
+    validateTarget(normalizeFieldCase(target, ["Node", "ServiceID", "CheckID"]));
     await write(this.#client, { path: "/v1/catalog/deregister", body: target }, options);
   }
 }
 
-/** Throws `BadRequestError` if a misnamed service or check would remove its whole node. */
-function rejectMisnamedTarget(target: object): void {
-  const names = Object.keys(target);
-  const misnamed = names.find((name) => /^(service|check)/i.test(name));
-  if (misnamed !== undefined && !names.some((name) => /^(service|check)id$/i.test(name)))
-    throw new BadRequestError(`Unknown field ${misnamed}. Use ServiceID or CheckID`);
+/** Throws `BadRequestError` if a misnamed or empty ID would remove the whole node. */
+function validateTarget(target: { readonly Node: string }): void {
+  const subject = "A deregistration";
+  requireName("node", target.Node);
+  rejectUnknownFields(subject, target, ["Node", "ServiceID", "CheckID", "Datacenter"]);
+  rejectEmptyFields(subject, target, Object.keys(target));
+  if ("ServiceID" in target && "CheckID" in target)
+    throw new BadRequestError(`${subject} takes either ServiceID or CheckID`);
 }
 
 /** The health of the datacenter's nodes and services. */

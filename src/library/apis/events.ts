@@ -1,5 +1,5 @@
-import type { Client, Indexed } from "../../api/client/index.ts";
-import { type ReadOptions, type RequestOptions, read, write } from "./request.ts";
+import { type Client, type Indexed, rejectEmptyFields } from "../../api/client/index.ts";
+import { encodeName, type ReadOptions, type RequestOptions, read, write } from "./request.ts";
 
 export interface UserEvent {
   readonly ID: string;
@@ -15,6 +15,8 @@ export interface FireOptions extends RequestOptions {
   readonly service?: string;
   readonly tag?: string;
 }
+
+const FILTERS = ["node", "service", "tag"];
 
 type EncodedEvent = Omit<UserEvent, "Payload"> & { readonly Payload: string | null };
 
@@ -32,10 +34,11 @@ export class EventApi {
     payload: Uint8Array | string = "",
     options: FireOptions = {},
   ): Promise<string> {
+    rejectEmptyFields("An event", options, FILTERS);
     const { node, service, tag } = options;
-    const path = `/v1/event/fire/${encodeURIComponent(name)}`;
+    const path = `/v1/event/fire/${encodeName("event's name", name)}`;
     const request = { path, query: { node, service, tag }, body: payload };
-    return (await write<EncodedEvent>(this.#client, request, options)).ID;
+    return (await write<EncodedEvent>(this.#client, request, options, FILTERS)).ID;
   }
 
   /** Lists the events that the agent received most recently, oldest first. */

@@ -7,6 +7,7 @@ import {
   type Indexed,
   type Query,
   rejectUnknownFields,
+  requireName,
 } from "../../api/client/index.ts";
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { type JsonValue, writeJson } from "../../lib/util/json.ts";
@@ -100,13 +101,27 @@ export async function read<T>(
   return send(client, { method: "GET", path, query: { ...query, ...common } }, options);
 }
 
-/** Sends a PUT request and returns its JSON body. */
+/** The fields of `RequestOptions`. */
+export const REQUEST_OPTIONS: readonly string[] = ["signal", "timeoutMs"];
+
+/**
+ * Sends a write and returns its JSON body. Throws `BadRequestError` if `options` has a field that is
+ * not in `RequestOptions` or `ownOptions`.
+ */
 export async function write<T>(
   client: Client,
-  request: Omit<ApiRequest, "method">,
+  { method = "PUT", ...request }: Omit<ApiRequest, "method"> & { readonly method?: "PUT" | "POST" },
   options: WriteOptions,
+  ownOptions: readonly string[] = [],
 ): Promise<T> {
-  return (await send<T>(client, { ...request, method: "PUT" }, options)).value;
+  const subject = `A write to ${request.path.split("/", 4).join("/")}`;
+  rejectUnknownFields(subject, options, [...REQUEST_OPTIONS, ...ownOptions]);
+  return (await send<T>(client, { ...request, method }, options)).value;
+}
+
+/** Encodes the name of a write's target for a path. Throws `BadRequestError` if it is empty. */
+export function encodeName(noun: string, name: string): string {
+  return encodeURIComponent(requireName(noun, name));
 }
 
 function encodeBody(body: object | string): string | Uint8Array {

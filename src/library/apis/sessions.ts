@@ -1,5 +1,6 @@
 import { type Client, type Indexed, StatusError } from "../../api/client/index.ts";
 import {
+  encodeName,
   type ReadOptions,
   type RequestOptions,
   read,
@@ -32,6 +33,8 @@ export interface Session extends RaftIndexes {
   readonly Behavior: "release" | "delete";
 }
 
+const KEYED = ["idempotencyKey"];
+
 /** Sessions, which own locks. `lock` and `elect` manage a session for you. */
 export class SessionApi {
   readonly #client: Client;
@@ -43,7 +46,7 @@ export class SessionApi {
   /** Creates a session and returns its ID. */
   async create(session: SessionDefinition = {}, options: WriteOptions = {}): Promise<string> {
     const request = { path: "/v1/session/create", body: session };
-    return (await write<Pick<Session, "ID">>(this.#client, request, options)).ID;
+    return (await write<Pick<Session, "ID">>(this.#client, request, options, KEYED)).ID;
   }
 
   /** Reads a session. The value is `undefined` if the session has ended. */
@@ -61,7 +64,7 @@ export class SessionApi {
   /** Restarts a session's TTL. Returns false if the session has ended. */
   async renew(id: string, options: RequestOptions = {}): Promise<boolean> {
     try {
-      const path = `/v1/session/renew/${encodeURIComponent(id)}`;
+      const path = `/v1/session/renew/${encodeName("session ID", id)}`;
       await write(this.#client, { path, urgent: true }, options);
       return true;
     } catch (error) {
@@ -72,6 +75,7 @@ export class SessionApi {
 
   /** Ends a session and frees its locks. */
   async destroy(id: string, options: WriteOptions = {}): Promise<void> {
-    await write(this.#client, { path: `/v1/session/destroy/${encodeURIComponent(id)}` }, options);
+    const path = `/v1/session/destroy/${encodeName("session ID", id)}`;
+    await write(this.#client, { path }, options, KEYED);
   }
 }

@@ -3,12 +3,14 @@ import {
   decodeKvPair,
   type KvPair,
   type KvWriteOptions,
+  rejectEmptyFields,
   rejectUnknownFields,
   toBytes,
   warnOnce,
 } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
+import { getOwnEntry } from "../../lib/util/objects.ts";
 import { send } from "./request.ts";
 
 interface WriteFields {
@@ -45,7 +47,22 @@ interface TransactionResponse {
 }
 
 const ROLLED_BACK_STATUS = 409;
-const OPERATION_FIELDS = ["verb", "key", "value", "flags", "index", "session", "expiresAfter"];
+/** The fields that each verb uses, besides its key. The API ignores the others. */
+const OPERATION_FIELDS: Readonly<Record<KvOperation["verb"], readonly string[]>> = {
+  get: [],
+  "get-or-empty": [],
+  "get-tree": [],
+  "check-not-exists": [],
+  "check-index": ["index"],
+  "check-session": ["session"],
+  set: ["value", "flags", "expiresAfter"],
+  cas: ["value", "flags", "expiresAfter", "index"],
+  lock: ["value", "flags", "session"],
+  unlock: ["value", "flags", "session"],
+  delete: [],
+  "delete-cas": ["index"],
+  "delete-tree": [],
+};
 
 /** Applies all operations or none. A failed condition is a result, not an error. */
 export async function runTransaction(
@@ -77,14 +94,17 @@ function getLifetime(operation: KvOperation): string | undefined {
   return "expiresAfter" in operation ? operation.expiresAfter : undefined;
 }
 
-/** Throws `BadRequestError` for a step that would otherwise select all keys or empty a value. */
+/** Throws `BadRequestError` for a step that would select all keys, or ignore one of its fields. */
 function validateOperation(operation: KvOperation, position: number): void {
   const subject = `Step ${position} of the transaction (${operation.verb})`;
-  if (typeof operation.key !== "string")
+  if (typeof operation.key !== "string" || (operation.key === "" && operation.verb !== "get-tree"))
     throw new BadRequestError(`${subject} needs a key. For a tree, key is the prefix`);
   if (operation.verb === "check-session" && typeof operation.session !== "string")
     throw new BadRequestError(`${subject} needs a session`);
-  rejectUnknownFields(subject, operation, OPERATION_FIELDS);
+  const fields = getOwnEntry(OPERATION_FIELDS, operation.verb);
+  if (fields === undefined) throw new BadRequestError(`${subject} has an unknown verb`);
+  rejectUnknownFields(subject, operation, ["verb", "key", ...fields]);
+  rejectEmptyFields(subject, operation, ["index", "session"]);
   if (operation.key.startsWith("/"))
     warnOnce("A key that begins with a slash can be read only by a transaction. Omit the slash");
 }

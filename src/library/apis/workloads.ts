@@ -1,7 +1,13 @@
-import type { Client, Indexed } from "../../api/client/index.ts";
+import {
+  type Client,
+  type Indexed,
+  rejectEmptyFields,
+  rejectUnknownFields,
+  requireName,
+} from "../../api/client/index.ts";
 import { type JsonValue, writeJson } from "../../lib/util/json.ts";
 import type { ApplyResult, NamespaceContents } from "../../model/workload/index.ts";
-import { type ReadOptions, type RequestOptions, read, send } from "./request.ts";
+import { REQUEST_OPTIONS, type ReadOptions, type RequestOptions, read, write } from "./request.ts";
 
 /** A Compose project. The agent reads none of its own files or variables for it. */
 export interface Project {
@@ -53,12 +59,12 @@ export class WorkloadApi {
   }
 
   /** Validates a project and lists the changes that `deploy` would make. */
-  plan(project: Project, options: RequestOptions = {}): Promise<Deployment> {
+  async plan(project: Project, options: RequestOptions = {}): Promise<Deployment> {
     return this.#post("compose/plan", encodeProject(project), options);
   }
 
   /** Creates or updates a project in one transaction. Returns before its tasks have started. */
-  deploy(project: Project, options: RequestOptions = {}): Promise<Deployment> {
+  async deploy(project: Project, options: RequestOptions = {}): Promise<Deployment> {
     return this.#post("compose/deploy", encodeProject(project), options);
   }
 
@@ -80,24 +86,34 @@ export class WorkloadApi {
     name: string,
     options: RequestOptions & { readonly volumes?: boolean } = {},
   ): Promise<readonly ObjectChange[]> {
+    requireName("project's name", name);
+    rejectUnknownFields("remove", options, [...REQUEST_OPTIONS, "volumes"]);
     const { planComposeDown } = await import("./compose-down.ts");
     const { volumes, ...readOptions } = options;
     const { value } = await this.#readNamespace(name, { ...readOptions, stale: false });
     const request = planComposeDown(name, value, { removesVolumes: volumes === true });
-    return (await this.#post<ApplyResult>("apply", request, options)).objects;
+    return (await this.#post<ApplyResult>("apply", request, readOptions)).objects;
   }
 
   #readNamespace(name: string, options: ReadOptions): Promise<Indexed<NamespaceContents>> {
     return read(this.#client, `/v1/workload/namespace/${encodeURIComponent(name)}`, options);
   }
 
-  async #post<T>(route: string, body: object, options: RequestOptions): Promise<T> {
+  #post<T>(route: string, body: object, options: RequestOptions): Promise<T> {
     const path = `/v1/workload/${route}`;
-    return (await send<T>(this.#client, { method: "POST", path, body }, options)).value;
+    return write(this.#client, { method: "POST", path, body }, options);
   }
 }
 
 function encodeProject({ compose, files = {}, ...rest }: Project): object {
+  rejectUnknownFields("A project", rest, [
+    "compose",
+    "name",
+    "variables",
+    "files",
+    "removeOrphans",
+  ]);
+  rejectEmptyFields("A project", rest, ["name"]);
   const encoded = Object.entries(files).map(([path, contents]) => [
     path,
     Buffer.from(contents).toString("base64"),

@@ -68,8 +68,7 @@ describe("the arguments of every command", () => {
       const option = `--${command.flags?.[0]?.name ?? "help"}`;
       const args = createArguments(programIndex ?? Math.max(required.length, 1));
       const { hasRun, err } = await parse(name, [...args, option]);
-      // Docker passes such a word to the container.
-      if (!("execute" in command)) assert.equal(hasRun, false, name);
+      assert.equal(hasRun, false, name);
       assert(err.includes(`The option ${option} must come before the arguments.`), name);
     }
   });
@@ -110,7 +109,6 @@ describe("misplaced arguments", () => {
   for (const [name, line] of [
     ["kv put", "a -5"],
     ["kv put", "-- a -flags"],
-    ["kv delete", "-recurse"],
     ["lock", "prefix echo -n"],
     ["exec", "ls -verbose"],
     ["service create", "process etcd --name a"],

@@ -88,13 +88,12 @@ describe("a list that ACLs hide [slow]", () => {
       assert.equal((await runKv("apply -check -prune part/open/ -", partialToken)).err, "");
     });
 
-    it("makes an export without a token warn, and prevents a prune with it", async () => {
-      assert.match((await runKv("export part/", "")).err, /Omitted the keys/);
-      const { code, out } = await runKv("export -format=yaml part/", "");
-      assert.equal(code, 0);
-      const env = { CONSUL_HTTP_ADDR: agent.httpAddress, CONSUL_HTTP_TOKEN: "root" };
-      const prune = await kvorum("kv apply -yes -prune part/ -".split(" "), { env, input: out });
-      assert.match(prune.err, /Cannot prune/);
+    it("fails an export without a token", async () => {
+      for (const options of ["", " -format=yaml"]) {
+        const { code, err } = await runKv(`export${options} part/`, "");
+        assert.equal(code, 1);
+        assert.match(err, /cannot read all keys.*-allow-incomplete/);
+      }
       assert.equal((await runKv("export -format=yaml part/open/", "")).out, "a: 1\n");
     });
   });

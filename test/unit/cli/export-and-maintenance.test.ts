@@ -33,7 +33,9 @@ describe("complete exports and remembered maintenance modes [slow]", () => {
         ["cfg/", /cannot read all keys/],
         ["typo/", /No keys/],
       ] as const) {
-        await print(`${command} ${prefix}`, "", token);
+        const plain = await run(`${command} ${prefix}`, "", token);
+        assert.equal(plain.code, prefix === "cfg/" ? 1 : 0);
+        await print(`${command} -allow-incomplete ${prefix}`, "", token);
         const { code, err } = await run(`${command} -require-complete ${prefix}`, "", token);
         assert.equal(code, 1);
         assert.match(err, cause);

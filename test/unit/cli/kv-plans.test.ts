@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { randomUUID } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, mock } from "node:test";
+import { HistoryClient } from "../../../src/api/client/index.ts";
 import { AdvisingClient } from "../../../src/cli/advising-client.ts";
 import { validateTreeKey } from "../../../src/cli/keys/tree.ts";
 import { type Agent, type Client, loadConfig, startAgent } from "../../../src/index.ts";
@@ -279,11 +281,87 @@ describe("kv apply, import, restore and undo [slow]", () => {
       assert.equal(await print("import -", input), "Imported: dir/\n");
   });
 
-  it("suggests -recurse if a restored key is also a prefix that differs", async () => {
+  it("suggests the folder if a restored key is also a folder that differs", async () => {
     await client.kv.put("both", "x");
     const index = await apply("both/", "a: 1\nb: 2");
     await print("delete -recurse both/");
-    assert.match((await run(`restore -yes -at=${index} both`)).err, /2 keys .* add -recurse/);
+    assert.match((await run(`restore -yes -at=${index} both`)).err, /2 keys .* name both\//);
+  });
+
+  it("restores the folder of a name, and a bare prefix only with -recurse", async () => {
+    const index = await apply("shop/", "a: 1");
+    await print(`apply -yes shop-old/ -`, "a: 1");
+    const snapshot = join(home, "shop.snap");
+    await kvorum(["snapshot", "save", snapshot], { env: { CONSUL_HTTP_ADDR: agent.httpAddress } });
+    await print("delete -recurse shop-old/");
+    for (const source of [`-at=${index}`, `-snapshot=${snapshot}`]) {
+      await print("put shop/a 2");
+      await print("put shop-orders/17 paid");
+      await print(`restore -yes ${source} shop`);
+      assert.equal(await print("get -recurse shop"), "shop-orders/17:paid\nshop/a:1\n");
+    }
+    await print(`restore -yes -recurse -at=${index} shop`);
+    assert.equal(await print("get -recurse shop"), "shop/a:1\n");
+  });
+
+  it("deletes the surplus items of a list without -prune", async () => {
+    for (const [lists, item] of [
+      ["numbered", "/0"],
+      ["brackets", "[0]"],
+    ]) {
+      const line = `-lists=${lists} ${lists}/ -`;
+      await print(`apply -yes ${line}`, "s: [{url: a, old: 1}, {url: b}]\ne: [1]\nother: {1: x}");
+      const source = "s: [{url: a}]\ne: []";
+      assert.equal((await run(`apply -check ${line}`, source)).code, 2);
+      await print(`apply -yes ${line}`, source);
+      assert.equal(
+        await print(`get -recurse ${lists}/`),
+        `${lists}/other/1:x\n${lists}/s${item}/url:a\n`,
+      );
+    }
+  });
+
+  it("does not prune the key of a file that it skips", async () => {
+    const folder = join(home, "dotted");
+    mkdirSync(join(folder, ".ssh"), { recursive: true });
+    for (const name of [".env", "a"]) writeFileSync(join(folder, name), "new");
+    await apply("dot/", ".env: 1\n.ssh/key: 1\n.gone: 1");
+    await print(`apply -yes -prune dot/ ${folder}`);
+    assert.equal(await print("get -recurse dot/"), "dot/.env:1\ndot/.ssh/key:1\ndot/a:new\n");
+  });
+
+  it("writes no key of an apply if another one changes meanwhile", async (t) => {
+    await apply("db/", "host: a\npassword: a");
+    const { restore } = HistoryClient.prototype;
+    t.mock.method(
+      HistoryClient.prototype,
+      "restore",
+      async function (this: HistoryClient, ...args: Parameters<typeof restore>) {
+        await client.kv.put("db/password", randomUUID());
+        return restore.apply(this, args);
+      },
+    );
+    const { code, err } = await run("apply -yes db/ -", "host: b\npassword: b");
+    assert.deepEqual([code, await print("get db/host")], [2, "a\n"]);
+    assert.match(err, /Nothing was written, because an apply is atomic.*-atomic=false/);
+    await run("apply -yes -atomic=false db/ -", "host: b\npassword: b");
+    assert.equal(await print("get db/host"), "b\n");
+  });
+
+  it("refuses a folder whose name is a document, and the reverse", async () => {
+    await print("apply -yes -document form/doc -", "a: 1");
+    await apply("form/flat/", "a: 1");
+    for (const mode of ["-yes", "-check"])
+      for (const [args, message] of [
+        ["-prune form/doc", /is a document.* Add -document/],
+        ["form/doc/", /is a document.* Add -document/],
+        ["-document form/flat", /is a folder.* Omit -document/],
+      ] as const) {
+        const { code, err } = await run(`apply ${mode} ${args} -`, "a: 2");
+        assert.equal(code, 1);
+        assert.match(err, message);
+      }
+    assert.equal(await print("get -keys -separator= form/"), "form/doc\nform/flat/a\n");
   });
 
   it("shows deletions first, and every changed line unless values are hidden", async () => {
@@ -339,23 +417,26 @@ describe("kv apply, import, restore and undo [slow]", () => {
     }
   });
 
-  it("names the parts of a source that give no key", async () => {
+  it("refuses an empty mapping, unless it is given a value", async () => {
     const { err } = await run("apply -check -lists=numbered no/ -", "a: {tls: {}}\nb: []");
-    assert.match(err, /a\/tls gives no key.*-empty-mapping=true\n.* b gives no key/);
+    assert.match(err, /^Error: .*"a\/tls" is an empty mapping.*-empty-mapping=true/);
     await print("apply -yes -empty-mapping=true no/ -", "a: {tls: {}}");
     assert.equal(await print("get -recurse no/"), "no/a/tls:true\n");
   });
 
-  it("warns of a value that a comment may have truncated, without printing it", async () => {
-    const source = 'a: #SECRET\nb: x #SECRET\nc:\n  - #SECRET\nd: # note\ne: "#x" #note\nf:\n#g: 1';
-    const { code, err } = await run("apply -dry-run hash/ -", source);
-    assert.equal(code, 0);
-    assert.deepEqual(err.match(/(?<=value of )[^,]+/g), [
-      "a is empty",
-      "b ends before the #",
-      "c is empty",
-    ]);
-    assert.doesNotMatch(err, /SECRET/);
+  it("refuses a value that a comment may have truncated, without printing it", async () => {
+    await print("apply -dry-run hash/ -", 'd: # note\ne: "#x" #note\nf:\n#g: 1');
+    for (const form of ["hash/", "-document hash"])
+      for (const [source, effect] of [
+        ["a: #SECRET", /value of a is empty/],
+        ["b: x #SECRET", /value of b ends before the #/],
+        ["c:\n  - #SECRET", /value of c\S* is empty/],
+      ] as const) {
+        const { code, err } = await run(`apply -yes ${form} -`, source);
+        assert.equal(code, 1);
+        assert.match(err, effect);
+        assert.doesNotMatch(err, /SECRET/);
+      }
   });
 
   it("applies a file of another format with a warning if it is valid YAML", async () => {

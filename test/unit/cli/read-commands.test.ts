@@ -121,7 +121,7 @@ describe("a command that lists or inspects [slow]", () => {
     await removeDirectory(directory);
   });
 
-  it("exports no denied prefix as empty, and marks a partial tree", async () => {
+  it("exports no denied prefix as empty, and a partial one only on request", async () => {
     await succeed("kv apply -yes app/ -", "a: 1\nhidden/b: 2\nvault/hidden/c: 3");
     const rules = `key_prefix "app/" { policy = "read" }
       key_prefix "app/hidden/" { policy = "deny" }
@@ -137,12 +137,11 @@ describe("a command that lists or inspects [slow]", () => {
         assert.match(err, /Permission denied/);
       }
     assert.deepEqual(await run("kv export app/none/", SecretID), { code: 0, out: "[]\n", err: "" });
-    const partial = await run("kv export app/", SecretID);
+    const partial = await run("kv export -allow-incomplete app/", SecretID);
     assert.deepEqual([partial.code, JSON.parse(partial.out).length], [0, 1]);
     assert.match(partial.err, /Omitted the keys/);
     const tree = await run("kv export -format=yaml app/", SecretID);
-    assert.equal(tree.code, 0);
-    assert.match(tree.out, /^"incomplete-export.*\na: 1\n$/);
+    assert.deepEqual([tree.code, tree.out], [1, ""]);
   });
 
   // `migrate status` needs a Consul cluster, so `e2e/peers/migration/relay.test.ts` checks it.

@@ -7,19 +7,13 @@ import { failCommand, runWithClient, withApiClient } from "../../command-helpers
 import { readSecretArgument, readTextArgument } from "../../input.ts";
 import { writeOutputFile } from "../../output-file.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
-import {
-  ACL_API_FLAGS,
-  findConflictingFlags,
-  findMissingFlag,
-  READ_ONLY_FLAGS,
-} from "./resources.ts";
+import { ACL_API_FLAGS, findConflictingFlags, findMissingFlag } from "./resources.ts";
 import { TOKEN_RESOURCE_KIND } from "./token.ts";
 
 export const aclBootstrapCommand: Command = {
   usage: "acl bootstrap [options] [FILE]",
   help: "Creates the initial management token, which has unrestricted access. It can be run only once.\nFILE, or - for standard input, contains the UUID to use as the token's secret.\n\n    $ kvorum acl bootstrap",
   api: ACL_API_FLAGS,
-  refusedFlags: READ_ONLY_FLAGS,
   flags: OUTPUT_FLAGS,
   run: runWithClient("Failed ACL bootstrapping", async (client, flags, terminal) => {
     const [file] = flags.rest;
@@ -50,7 +44,6 @@ export const setAgentTokenCommand: Command = {
   argumentMessages: { prefix: "Error! " },
   help: "Sets one of an agent's ACL tokens. It survives a restart, unless acl.enable_token_persistence\nis false. TYPE is default (requests without a token), agent (the agent's internal operations),\nrecovery (access to the agent while no server is available), replication, dns, external_checks or\nconfig_file_service_registration. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
   api: ACL_API_FLAGS,
-  refusedFlags: [...READ_ONLY_FLAGS, "datacenter"],
   async run(flags, terminal) {
     const [kind = "", token = ""] = flags.rest;
     if (!AGENT_TOKEN_TYPES.has(kind)) return failCommand(terminal, "Unknown token type");
@@ -124,7 +117,6 @@ export const loginCommand: Command = {
   usage: "login -method NAME -bearer-token-file FILE -token-sink-file FILE [options]",
   help: "Exchanges a bearer token for an ACL token using an auth method, and writes the ACL token to a file.\n\n    $ kvorum login -method staff -bearer-token-file staff.jwt -token-sink-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  refusedFlags: READ_ONLY_FLAGS,
   flags: [
     {
       name: "bearer-token-file",
@@ -170,7 +162,6 @@ export const logoutCommand: Command = {
   usage: "logout [options]",
   help: "Deletes the token used for the request. The token must have been created by login.\n\n    $ kvorum logout -token-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  refusedFlags: READ_ONLY_FLAGS,
   run: runWithClient("Error destroying token", async (client) => {
     await client.ask("POST", "/v1/acl/logout");
     return 0;

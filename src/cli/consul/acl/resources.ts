@@ -31,9 +31,6 @@ import {
 
 export const ACL_API_FLAGS: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 
-/** A write goes to the leader, and an update must not write back what a stale read returned. */
-export const READ_ONLY_FLAGS: readonly string[] = ["stale"];
-
 const ACCESSOR_HINT =
   " (-id takes the AccessorID, which `acl token read -self` shows for a secret)";
 
@@ -174,7 +171,6 @@ export function createAclDeleteCommand(kind: AclResourceKind): Command {
     usage: `acl ${kind.subcommand} delete [options]`,
     help: `Removes one ${kind.name}.`,
     api: ACL_API_FLAGS,
-    refusedFlags: READ_ONLY_FLAGS,
     flags: [NAMESPACE_FLAG, ...createSelectorFlags(kind)],
     run: runWithClient(`Error reading ${kind.name}`, async (client, flags, terminal) => {
       const error = validateSelector(kind, flags) ?? findConflictingFlags(flags, SELECTORS);
@@ -203,7 +199,6 @@ export function createAclCreateCommand(kind: AclResourceKind, spec: AclWriteComm
   return {
     ...spec,
     api: ACL_API_FLAGS,
-    refusedFlags: READ_ONLY_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...spec.flags],
     async run(flags, terminal) {
       const error = spec.validate(flags);
@@ -226,7 +221,6 @@ export function createAclUpdateCommand(
   return {
     ...spec,
     api: ACL_API_FLAGS,
-    refusedFlags: READ_ONLY_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...createSelectorFlags(kind), ...spec.flags],
     run: runWithClient(`Error reading ${kind.name}`, async (client, flags, terminal) => {
       const error = spec.validate(flags);

@@ -38,7 +38,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
       "test/e2e/cluster/stored-",
       ...listFiles(
         "cluster",
-        "backup/previous-release upgrade-from-previous upgrade-hold upgrade-unsupported",
+        "backup/previous-release upgrade-from-previous upgrade-hold upgrade-unsupported upgrade-with-outage",
       ),
     ],
   ],

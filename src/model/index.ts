@@ -34,6 +34,7 @@ export * from "./key-history.ts";
 export type * from "./kubelet-methods.ts";
 export type * from "./kv.ts";
 export * from "./limits.ts";
+export type * from "./local-reads.ts";
 export { RPC_TIMEOUT_MS, readOptionsSchema, writeOptionsSchema } from "./method.ts";
 export * from "./methods.ts";
 export * from "./migration/losses.ts";

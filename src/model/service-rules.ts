@@ -1,5 +1,5 @@
 import { quoteGoString } from "../lib/util/encoding/go-quote.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../lib/util/json.ts";
+import { asString, isJsonArray, isJsonObject, type JsonObject } from "../lib/util/json.ts";
 import type { ServiceDefinition } from "./agent.ts";
 import type { CatalogNode, ServiceInstance } from "./catalog.ts";
 import { MAX_META_KEY_LENGTH, MAX_META_PAIRS, MAX_META_VALUE_LENGTH, MAX_PORT } from "./limits.ts";
@@ -12,9 +12,9 @@ const WEIGHT_MAX = 65_535;
 const WAN_FEDERATION = "consul-wan-federation";
 const GATEWAYS: readonly string[] = ["mesh-gateway", "terminating-gateway", "ingress-gateway"];
 
-/** Formats a list of errors as Consul does. Returns `undefined` if the list is empty. */
-export function formatErrorList(errors: readonly string[]): string | undefined {
-  if (errors.length === 0) return undefined;
+/** Formats a list of errors as Consul does. Returns an empty string if the list is empty. */
+export function formatErrorList(errors: readonly string[]): string {
+  if (errors.length === 0) return "";
   return `${errors.length} error${errors.length === 1 ? "" : "s"} occurred:\n${errors.map((error) => `\t* ${error}\n`).join("")}\n`;
 }
 
@@ -48,7 +48,7 @@ function getConnectProxyErrors(
   defaultType: string,
 ): readonly string[] {
   const errors: string[] = [];
-  if (getString(proxy, "DestinationServiceName") === "")
+  if (asString(proxy?.["DestinationServiceName"]) === "")
     errors.push("Proxy.DestinationServiceName must be non-empty for Connect proxy services");
   if (port === 0) errors.push("Port must be set for a Connect proxy");
   if (connect?.native === true)
@@ -63,7 +63,7 @@ function getConnectProxyErrors(
       errors.push(error);
       continue;
     }
-    const bind = `${getString(upstream, "LocalBindAddress") || "127.0.0.1"}:${upstream["LocalBindPort"]}`;
+    const bind = `${asString(upstream?.["LocalBindAddress"]) || "127.0.0.1"}:${upstream["LocalBindPort"]}`;
     const {
       DestinationType: type = "",
       DestinationNamespace: namespace = "",
@@ -86,10 +86,10 @@ function getConnectProxyErrors(
 }
 
 function getUpstreamError(upstream: JsonObject): string | undefined {
-  const type = getString(upstream, "DestinationType");
+  const type = asString(upstream?.["DestinationType"]);
   if (!["", "service", "prepared_query"].includes(type))
     return `unknown upstream destination type: ${quoteGoString(type)}`;
-  if (getString(upstream, "DestinationName") === "")
+  if (asString(upstream?.["DestinationName"]) === "")
     return "upstream destination name cannot be empty";
   return upstream["LocalBindPort"] === 0 ? "upstream local bind port cannot be zero" : undefined;
 }
@@ -102,7 +102,7 @@ function getExposeErrors(proxy: JsonObject | undefined): readonly string[] {
   for (const each of isJsonArray(paths) ? paths : []) {
     if (!isJsonObject(each)) continue;
     const port = each["ListenerPort"] ?? 0;
-    const path = getString(each, "Path");
+    const path = asString(each?.["Path"]);
     if (path === "") errors.push("expose.paths: empty path exposed");
     if (known.paths.has(path)) errors.push("expose.paths: duplicate paths exposed");
     if (known.ports.has(Number(port)))
@@ -208,9 +208,4 @@ function getMetaPairError(key: string, value: string, kind: string): string | un
   return value.length > MAX_META_VALUE_LENGTH
     ? `Value is too long (limit: ${MAX_META_VALUE_LENGTH} characters)`
     : undefined;
-}
-
-function getString(object: JsonObject | undefined, name: string): string {
-  const value: JsonValue | undefined = object?.[name];
-  return typeof value === "string" ? value : "";
 }

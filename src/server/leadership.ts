@@ -1,5 +1,6 @@
 import type { LeadershipStatus, RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
+import { Listeners } from "../lib/util/listeners.ts";
 import type { LeaderlessPeriod } from "../model/index.ts";
 
 /** Caches Raft's view of the leader, which every call needs. */
@@ -8,7 +9,7 @@ export class LeadershipTracker implements Disposable {
   #leaderlessSince: number;
   #hasHadLeader = false;
   readonly #clock: Clock;
-  readonly #waiters = new Set<() => void>();
+  readonly #waiters = new Listeners<void>();
   readonly #subscriptions: readonly Disposable[];
 
   constructor(raft: RaftNode, clock: Clock) {
@@ -26,7 +27,7 @@ export class LeadershipTracker implements Disposable {
     this.#subscriptions = [
       raft.onLeadership((now) => {
         setView(now);
-        this.#wake();
+        this.#waiters.emitAndClear();
       }),
       // A new server learns the leader's ID first. It learns the leader's address later, from the
       // Raft configuration.
@@ -54,18 +55,11 @@ export class LeadershipTracker implements Disposable {
 
   /** Calls `wake` once, at the next leadership change. */
   onceChanged(wake: () => void): Disposable {
-    this.#waiters.add(wake);
-    return { [Symbol.dispose]: () => void this.#waiters.delete(wake) };
+    return this.#waiters.add(wake);
   }
 
   [Symbol.dispose](): void {
     for (const subscription of this.#subscriptions) subscription[Symbol.dispose]();
-    this.#wake();
-  }
-
-  #wake(): void {
-    const waiters = [...this.#waiters];
-    this.#waiters.clear();
-    for (const wake of waiters) wake();
+    this.#waiters.emitAndClear();
   }
 }

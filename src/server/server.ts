@@ -1,6 +1,6 @@
 import { FairQueue } from "../lib/platform/index.ts";
 import { Scope } from "../lib/util/scope.ts";
-import type { ReadinessChecks, RpcBackend } from "../model/index.ts";
+import type { LocalStateReader, ReadinessChecks, RpcBackend } from "../model/index.ts";
 import { AclEnforcer } from "./access/access.ts";
 import { startPolicyPrecompiler } from "./access/policy-precompiler.ts";
 import { ACL_DISABLED_SETTINGS } from "./access/tokens.ts";
@@ -37,7 +37,7 @@ import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
 import { checkServerReadiness } from "./readiness.ts";
 import { BlockingQueryManager } from "./reads/blocking.ts";
-import { createLocalStateReader, type LocalStateReader } from "./reads/local-reads.ts";
+import { createLocalStateReader } from "./reads/local-reads.ts";
 import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
 import { findRelay } from "./relay.ts";

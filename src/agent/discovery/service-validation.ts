@@ -21,7 +21,7 @@ export function validateService(service: ServiceDefinition): void {
   if (isWildcardAddress(service.address)) throw new BadRequestError("Invalid service address");
   throwIfInvalid("Invalid Weights: ", getWeightsError(service.weights));
   throwIfInvalid("Invalid Service Meta: ", getServiceMetaError(service.meta, service.kind));
-  throwIfInvalid("", formatErrorList(getMeshServiceErrors(service)));
+  throwIfInvalid("", formatErrorList(getMeshServiceErrors(service)) || undefined);
   for (const check of service.checks) assertValidCheck(check);
   for (const { status } of service.checks)
     if (status !== "" && !isCheckStatus(status)) throw new BadRequestError(INVALID_STATUS_MESSAGE);

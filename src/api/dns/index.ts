@@ -1,5 +1,5 @@
 export type { AuthoritativeZone } from "./client-zone.ts";
-export type { DnsLocalStateReader, EmptyLookup, EmptyLookupExplainer } from "./interfaces.ts";
+export type { EmptyLookup, EmptyLookupExplainer } from "./interfaces.ts";
 export { createDnsMetrics } from "./metrics.ts";
 export { decodeQuestion } from "./question.ts";
 export { type DnsOptions, type DnsServer, startDnsServer } from "./server.ts";

@@ -3,8 +3,6 @@ import type {
   MethodName,
   MethodRequest,
   MethodResponse,
-  ReadMeta,
-  ReadResponse,
   RpcBackend,
   ServiceInstance,
 } from "../../model/index.ts";
@@ -14,57 +12,6 @@ export type DnsReadMethod = Extract<
   MethodName,
   "Catalog.Nodes" | "Catalog.NodeServices" | "Health.ServiceNodes" | "Internal.Services"
 >;
-
-/** The result of reading local state. */
-export interface DnsLocalReadResult<M extends DnsReadMethod> {
-  readonly value: MethodResponse<M> extends ReadResponse<infer V> ? V : never;
-  readonly meta: ReadMeta;
-  /** Calls `changed` once when the result changes. Must be called in the same tick as the read. */
-  watch(changed: () => void): Disposable;
-}
-
-/**
- * Synchronous, possibly stale access to the state of the server in this process. Implemented by
- * `daemon`.
- */
-export interface DnsLocalStateReader {
-  /** Returns `undefined` if the read needs an RPC, for example because its result is large. */
-  read<M extends DnsReadMethod>(
-    method: M,
-    request: MethodRequest<M>,
-  ): DnsLocalReadResult<M> | undefined;
-  /** Calls `changed` once when the tables of a list change, without reading the whole list. */
-  watchList?<M extends DnsReadMethod>(
-    method: M,
-    request: MethodRequest<M>,
-    changed: () => void,
-  ): Disposable;
-  /**
-   * Returns whether this server knows a leader, and the time since its last contact with the
-   * leader.
-   */
-  contact(): Omit<ReadMeta, "index">;
-  /**
-   * Executes a prepared query locally. Returns `undefined` if it needs an RPC. Throws an error with
-   * code `not-found`.
-   */
-  execute(request: MethodRequest<"Query.Execute">): LocalPreparedQueryResult | undefined;
-  /** Reports whether the server may answer from its state, or from a cache of it, right now. */
-  canServeCatalog(maxStaleMs: number): boolean;
-  /** Whether ACLs filter the results. Defaults to false. */
-  readonly isGuarded?: boolean;
-}
-
-/** The result of executing a prepared query against local state. */
-export interface LocalPreparedQueryResult {
-  readonly execution: MethodResponse<"Query.Execute">;
-  /**
-   * True if the caller must shuffle the instances. If false, they are already ordered for this
-   * client, and the result cannot be watched.
-   */
-  readonly needsShuffle: boolean;
-  watch(changed: () => void): Disposable;
-}
 
 /**
  * The RPC backend. It is used when local state is unavailable or too stale, or when the query is

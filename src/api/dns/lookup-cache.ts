@@ -1,4 +1,5 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
+import { Listeners } from "../../lib/util/listeners.ts";
 import { MAX_CACHED_LOOKUPS, SHORT_CACHE_TTL_MS } from "./limits.ts";
 import type { LookupResult } from "./lookups.ts";
 import { CacheAdmissionFilter } from "./response-cache.ts";
@@ -43,18 +44,15 @@ export class LookupCache {
   ): CachedLookup["watch"] {
     if (!this.#repeats.isRepeat(key, now, SHORT_CACHE_TTL_MS) || !this.#makeSpace(now))
       return watch;
-    const listeners = new Set<() => void>();
+    const listeners = new Listeners<void>();
     const entry: Entry = {
       found,
       createdAt: now,
-      watch: (changed) => {
-        listeners.add(changed);
-        return { [Symbol.dispose]: () => void listeners.delete(changed) };
-      },
+      watch: (changed) => listeners.add(changed),
       evict: () => {
         if (this.#entries.get(key) === entry) this.#entries.delete(key);
         armed[Symbol.dispose]();
-        for (const changed of [...listeners]) changed();
+        listeners.emitAndClear();
       },
     };
     const armed = watch(() => entry.evict());

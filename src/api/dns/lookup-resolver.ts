@@ -2,10 +2,14 @@ import { type Clock, type Logger, runPageSteps } from "../../lib/platform/index.
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { Listeners } from "../../lib/util/listeners.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
 import {
   type CacheControl,
   type InstanceWithChecks,
+  type LocalQueryExecution,
+  type LocalReadResult,
+  type LocalStateReader,
   MAX_SMALL_LOOKUP_ROWS,
   type MethodRequest,
   type MethodResponse,
@@ -14,14 +18,11 @@ import {
 } from "../../model/index.ts";
 import type {
   DnsAgentCache,
-  DnsLocalReadResult,
-  DnsLocalStateReader,
   DnsMemberList,
   DnsReadMethod,
   DnsRegistrations,
   DnsRpcBackend,
   EmptyLookupExplainer,
-  LocalPreparedQueryResult,
 } from "./interfaces.ts";
 import { LastAnswers } from "./last-answers.ts";
 import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
@@ -45,7 +46,7 @@ export interface LookupResolverOptions {
   readonly outcomes?: RequestOutcomes | undefined;
   readonly explainEmptyLookup?: EmptyLookupExplainer | undefined;
   /** Local server state, or `undefined` on a client agent. */
-  readonly local: DnsLocalStateReader | undefined;
+  readonly local: LocalStateReader | undefined;
   readonly backend: DnsRpcBackend;
   readonly cache: DnsAgentCache | undefined;
   readonly members?: DnsMemberList | undefined;
@@ -64,7 +65,7 @@ interface CachedReverseIndex {
   /** Searched in order. Empty while the index of a large catalog is loading. */
   indexes: readonly ReverseLookupIndex[];
   readonly createdAt: number;
-  readonly listeners: Set<() => void>;
+  readonly listeners: Listeners<void>;
   readonly forget: () => void;
 }
 
@@ -182,11 +183,11 @@ export class LookupResolver {
 
   #executeLocalQuery(
     lookup: Extract<CatalogLookup, { kind: "query" }>,
-    local: DnsLocalStateReader,
+    local: LocalStateReader,
     settings: DnsSettings,
     sources: ResponseDependencyTracker,
   ): LookupResult | undefined {
-    let run: LocalPreparedQueryResult | undefined;
+    let run: LocalQueryExecution | undefined;
     try {
       run = local.execute(queryRequest(lookup, this.#options.identity, settings));
     } catch (error) {
@@ -211,10 +212,10 @@ export class LookupResolver {
   }
 
   #local<M extends DnsReadMethod>(
-    local: DnsLocalStateReader,
+    local: LocalStateReader,
     method: M,
     request: MethodRequest<M>,
-  ): DnsLocalReadResult<M> | undefined {
+  ): LocalReadResult<M> | undefined {
     const read = local.read(method, request);
     if (read === undefined) return undefined;
     this.#countIfStale(read.meta.lastContactMs);
@@ -224,7 +225,7 @@ export class LookupResolver {
   /** Resolves a reverse lookup from an index that is rebuilt after a node or service changes. */
   #findLocalReverse(
     name: string,
-    local: DnsLocalStateReader,
+    local: LocalStateReader,
     settings: DnsSettings,
     sources: ResponseDependencyTracker,
   ): LookupResult | undefined {
@@ -239,15 +240,12 @@ export class LookupResolver {
     const reverse = this.#reverse ?? this.#buildReverseIndex(local, settings);
     if (reverse === undefined || reverse.indexes.length === 0) return undefined;
     const { indexes, listeners } = reverse;
-    sources.reads((changed) => {
-      listeners.add(changed);
-      return { [Symbol.dispose]: () => void listeners.delete(changed) };
-    });
+    sources.reads((changed) => listeners.add(changed));
     return { kind: "reverse", target: indexes.find((index) => index.has(name))?.get(name) };
   }
 
   #buildReverseIndex(
-    local: DnsLocalStateReader,
+    local: LocalStateReader,
     settings: DnsSettings,
   ): CachedReverseIndex | undefined {
     const { identity, clock } = this.#options;
@@ -287,11 +285,11 @@ export class LookupResolver {
   #cacheReverseIndex(
     watch: (forget: () => void) => readonly (Disposable | undefined)[],
   ): CachedReverseIndex {
-    const listeners = new Set<() => void>();
+    const listeners = new Listeners<void>();
     const forget = (): void => {
       if (this.#reverse === reverse) this.#reverse = undefined;
       for (const one of watches) one?.[Symbol.dispose]();
-      for (const changed of [...listeners]) changed();
+      listeners.emitAndClear();
     };
     const reverse = { indexes: [], createdAt: this.#options.clock.now(), listeners, forget };
     const watches = watch(forget);

@@ -1,10 +1,9 @@
 import { type Network, type Platform, TickBudget } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { RequestOutcomes } from "../../model/index.ts";
+import type { LocalStateReader, RequestOutcomes } from "../../model/index.ts";
 import type { AuthoritativeZone, PerClientNameResolver } from "./client-zone.ts";
 import type {
   DnsAgentCache,
-  DnsLocalStateReader,
   DnsMemberList,
   DnsRegistrations,
   DnsRpcBackend,
@@ -25,7 +24,7 @@ export interface DnsOptions {
   /** Addresses to listen on for both UDP and TCP, as `ip:port`. */
   readonly listenAddresses: readonly string[];
   /** Local server state, or `undefined` on a client agent. */
-  readonly local: DnsLocalStateReader | undefined;
+  readonly local: LocalStateReader | undefined;
   readonly backend: DnsRpcBackend;
   readonly cache: DnsAgentCache | undefined;
   readonly members?: DnsMemberList | undefined;

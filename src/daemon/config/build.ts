@@ -3,6 +3,7 @@ import { writeJson } from "../../lib/util/json.ts";
 import {
   type ConfigEntryInput,
   decodeConfigEntry,
+  formatErrorList,
   JsonDecodeError,
   validateConfigEntry,
 } from "../../model/index.ts";
@@ -14,7 +15,7 @@ import { readAuditSinks } from "./audit.ts";
 import { checkAutoConfig, readAutoConfigSettings } from "./auto-config.ts";
 import { type AutoJoin, removeLookups, restoreLookups } from "./auto-join.ts";
 import { readBackupSettings } from "./backup.ts";
-import { ConfigError, formatErrorList } from "./decode.ts";
+import { ConfigError } from "./decode.ts";
 import { readDnsConfig } from "./dns.ts";
 import { findConfigKeysByEffect } from "./effects.ts";
 import { readEngineSettings } from "./engine.ts";

@@ -1,6 +1,7 @@
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { formatErrorList } from "../../model/index.ts";
 import { translateKeyAliases } from "./key-aliases.ts";
 import {
   type ConfigObjectSchema,
@@ -60,12 +61,6 @@ export function decodeConfig(raw: JsonValue, format: "json" | "hcl"): SettingsTr
       formatErrorList(context.unknown.map((key) => `invalid config key ${key}`)),
     );
   return decoded;
-}
-
-/** Formats multiple errors as one message, in Consul's layout. */
-export function formatErrorList(messages: readonly string[]): string {
-  const head = messages.length === 1 ? "1 error occurred:" : `${messages.length} errors occurred:`;
-  return `${head}\n${messages.map((message) => `\t* ${message}`).join("\n")}\n\n`;
 }
 
 function decodeObject(

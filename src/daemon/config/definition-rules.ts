@@ -1,14 +1,21 @@
 import {
   decodeServiceDefinition,
+  formatErrorList,
   getMeshServiceErrors,
   getServiceMetaError,
   getWeightsError,
   JsonDecodeError,
   toApiDefinition,
 } from "../../model/index.ts";
-import { ConfigError, formatErrorList } from "./decode.ts";
+import { ConfigError } from "./decode.ts";
 import type { ConfigReader } from "./reader.ts";
-import { isSettingList, isSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
+import {
+  isSettingList,
+  isSettingsTree,
+  type SettingsTree,
+  type SettingValue,
+  toStringMap,
+} from "./settings.ts";
 
 const CHECK_DURATIONS = ["interval", "timeout", "ttl", "deregister_critical_service_after"];
 
@@ -74,16 +81,6 @@ function readWeights(
   if (!isSettingsTree(value)) return undefined;
   const { passing = 1, warning = 1 } = value;
   return { passing: Number(passing), warning: Number(warning) };
-}
-
-function toStringMap(value: SettingValue | undefined): Readonly<Record<string, string>> {
-  return isSettingsTree(value)
-    ? Object.fromEntries(
-        Object.entries(value).filter(
-          (pair): pair is [string, string] => typeof pair[1] === "string",
-        ),
-      )
-    : {};
 }
 
 function getBlocks(tree: SettingsTree, ...keys: readonly string[]): readonly SettingsTree[] {

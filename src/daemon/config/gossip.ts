@@ -1,6 +1,7 @@
 import { parseCidr } from "../../lib/util/net/subnet.ts";
+import { formatErrorList } from "../../model/index.ts";
 import { readSingleAddress } from "./addresses.ts";
-import { ConfigError, formatErrorList } from "./decode.ts";
+import { ConfigError } from "./decode.ts";
 import type { NetInterface, NetworkInterfaceLister } from "./interfaces.ts";
 import { joinHostPort } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";

@@ -5,6 +5,7 @@ import {
   isSettingsTree,
   type SettingsTree,
   type SettingValue,
+  toStringMap,
 } from "./settings.ts";
 
 /** Reads typed values from validated settings by dotted key, and collects errors and warnings. */
@@ -76,11 +77,7 @@ export class ConfigReader {
   }
 
   stringMap(key: string): Readonly<Record<string, string>> {
-    const value = getSetting(this.settings, key);
-    if (!isSettingsTree(value)) return {};
-    return Object.fromEntries(
-      Object.entries(value).filter((pair): pair is [string, string] => typeof pair[1] === "string"),
-    );
+    return toStringMap(getSetting(this.settings, key));
   }
 
   trees(key: string): readonly SettingsTree[] {

@@ -40,3 +40,14 @@ export function buildSettingsTree(
   for (const [name, section] of inner) tree[name] = buildSettingsTree(section);
   return tree;
 }
+
+/** Returns the string values of a section, or none if the value is not a section. */
+export function toStringMap(value: SettingValue | undefined): Readonly<Record<string, string>> {
+  return isSettingsTree(value)
+    ? Object.fromEntries(
+        Object.entries(value).filter(
+          (pair): pair is [string, string] => typeof pair[1] === "string",
+        ),
+      )
+    : {};
+}

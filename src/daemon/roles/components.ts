@@ -6,12 +6,13 @@ import {
 } from "../../agent/discovery/index.ts";
 import type { WatchManager } from "../../agent/watch/index.ts";
 import { type HttpServer, startHttpServer, startTaskEndpoint } from "../../api/consul/index.ts";
-import type { DnsLocalStateReader, DnsServer } from "../../api/dns/index.ts";
+import type { DnsServer } from "../../api/dns/index.ts";
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
 import { createStallLogger } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
   formatServingFault,
+  type LocalStateReader,
   RELOAD_FAILURE_TAG,
   type RpcBackend,
   SERVING_FAULT_TAG,
@@ -75,7 +76,7 @@ export async function startAgentComponents(
   }: {
     readonly rpc?: Pick<RpcTransport, "onRefusal">;
     readonly security: AgentTlsManager;
-    readonly reads?: DnsLocalStateReader;
+    readonly reads?: LocalStateReader;
     readonly backends: AgentBackends;
   },
 ): Promise<AgentComponents> {

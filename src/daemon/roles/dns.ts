@@ -1,13 +1,12 @@
 import type { ReadCache } from "../../agent/discovery/index.ts";
 import {
-  type DnsLocalStateReader,
   type DnsOptions,
   type DnsServer,
   type DnsSettings,
   startDnsServer,
 } from "../../api/dns/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { RpcBackend } from "../../model/index.ts";
+import type { LocalStateReader, RpcBackend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { NodeOptions } from "./options.ts";
 
@@ -15,7 +14,7 @@ interface DnsDeps {
   readonly options: NodeOptions;
   readonly backend: RpcBackend;
   readonly cache: Pick<ReadCache, "get">;
-  readonly local: DnsLocalStateReader | undefined;
+  readonly local: LocalStateReader | undefined;
   readonly members: DnsOptions["members"];
   readonly registrations: DnsOptions["registrations"];
   readonly outcomes: DnsOptions["outcomes"];

@@ -103,7 +103,7 @@ export function getRenewalId(pem: string): string | undefined {
   return [keyId, serial].map((hex) => Buffer.from(hex, "hex").toString("base64url")).join(".");
 }
 
-export async function createCsr(hosts: readonly string[]): Promise<CertificateRequest> {
+export async function createCsr(hosts: readonly string[] = []): Promise<CertificateRequest> {
   const names = hosts.map((value) => ({ type: "dns", value }) as const);
   const keys = await generateKeyPair();
   const request = await Pkcs10CertificateRequestGenerator.create({

@@ -10,4 +10,12 @@ export class Listeners<T> {
   emit(value: T): void {
     for (const listener of this.#listeners) listener(value);
   }
+
+  /** Removes all listeners and calls them. Listeners that they add wait for the next call. */
+  emitAndClear(value: T): void {
+    if (this.#listeners.size === 0) return;
+    const listeners = [...this.#listeners];
+    this.#listeners.clear();
+    for (const listener of listeners) listener(value);
+  }
 }

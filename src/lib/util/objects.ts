@@ -38,6 +38,11 @@ export function mapValues<T, U>(
   );
 }
 
+/** Returns a copy of an object with its keys in ascending order. */
+export function sortKeys<T>(object: Readonly<Record<string, T>>): Record<string, T> {
+  return Object.fromEntries(Object.entries(object).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
 type Present<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
 
 /** Omits the fields that are undefined, false, or an empty string, list or object. */

@@ -8,8 +8,14 @@ import type {
 } from "../catalog.ts";
 import { writeChecks } from "./check.ts";
 import { writePortsField } from "./ports.ts";
-import { writeConnectSettings, writeProxySettings } from "./proxy.ts";
-import { writeJsonList, writeJsonMap, writeStringList, writeStringMap } from "./write.ts";
+import { EMPTY_PROXY } from "./proxy.ts";
+import {
+  writeJsonList,
+  writeJsonMap,
+  writeStoredJson,
+  writeStringList,
+  writeStringMap,
+} from "./write.ts";
 
 /**
  * How Consul encodes unset tags: an empty list in catalog responses, and `null` in transaction
@@ -37,7 +43,7 @@ export function writeService(
   const tagged = hasMembers(service.taggedAddresses)
     ? `"TaggedAddresses":${writeAddresses(service)},`
     : "";
-  return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${service.tags === undefined ? nilTags : writeStringList(service.tags)},"Address":${quoteJson(service.address)},${tagged}"Meta":${writeStringMap(service.meta)},"Port":${service.port}${writePortsField(service, "Ports")}${writeSocketPath(service, "SocketPath")},"Weights":${writeWeights(service)},"EnableTagOverride":${service.enableTagOverride},"Proxy":${writeProxySettings(service.proxy)},"Connect":${writeConnectSettings(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
+  return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${service.tags === undefined ? nilTags : writeStringList(service.tags)},"Address":${quoteJson(service.address)},${tagged}"Meta":${writeStringMap(service.meta)},"Port":${service.port}${writePortsField(service, "Ports")}${writeSocketPath(service, "SocketPath")},"Weights":${writeWeights(service)},"EnableTagOverride":${service.enableTagOverride},"Proxy":${writeStoredJson(service.proxy, EMPTY_PROXY)},"Connect":${writeStoredJson(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
 /**
@@ -48,7 +54,7 @@ export function writeServiceNode(instance: ServiceWithNode): string {
   const tagged = hasMembers(service.taggedAddresses)
     ? `"ServiceTaggedAddresses":${writeAddresses(service)},`
     : "";
-  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"NodeMeta":${writeStringMap(node.meta)},"ServiceKind":${quoteJson(service.kind)},"ServiceID":${quoteJson(service.id)},"ServiceName":${quoteJson(service.service)},"ServiceTags":${writeStringList(service.tags ?? [])},"ServiceAddress":${quoteJson(service.address)},${tagged}"ServiceWeights":${writeWeights(service)},"ServiceMeta":${writeStringMap(service.meta ?? {})},"ServicePort":${service.port}${writePortsField(service, "ServicePorts")}${writeSocketPath(service, "ServiceSocketPath")},"ServiceEnableTagOverride":${service.enableTagOverride},"ServiceProxy":${writeProxySettings(service.proxy)},"ServiceConnect":${writeConnectSettings(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
+  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"NodeMeta":${writeStringMap(node.meta)},"ServiceKind":${quoteJson(service.kind)},"ServiceID":${quoteJson(service.id)},"ServiceName":${quoteJson(service.service)},"ServiceTags":${writeStringList(service.tags ?? [])},"ServiceAddress":${quoteJson(service.address)},${tagged}"ServiceWeights":${writeWeights(service)},"ServiceMeta":${writeStringMap(service.meta ?? {})},"ServicePort":${service.port}${writePortsField(service, "ServicePorts")}${writeSocketPath(service, "ServiceSocketPath")},"ServiceEnableTagOverride":${service.enableTagOverride},"ServiceProxy":${writeStoredJson(service.proxy, EMPTY_PROXY)},"ServiceConnect":${writeStoredJson(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
 export const writeServiceNodes = memoizeRecurring((instances: readonly ServiceWithNode[]): string =>

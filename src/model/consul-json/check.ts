@@ -1,10 +1,10 @@
-import { type JsonObject, quoteJson, writeJson } from "../../lib/util/json.ts";
+import { formatDuration } from "../../lib/util/duration.ts";
+import { type JsonObject, quoteJson } from "../../lib/util/json.ts";
 import { memoizeRecurring } from "../../lib/util/memoize.ts";
 import { mapValues } from "../../lib/util/objects.ts";
 import type { Check } from "../catalog.ts";
 import {
   type DecodedValue,
-  formatJsonDuration,
   type GoFieldDecoder,
   goAny,
   goBool,
@@ -16,7 +16,7 @@ import {
   goStruct,
 } from "./go-struct.ts";
 import { unimplementedField } from "./unsupported.ts";
-import { writeJsonList, writeStringList } from "./write.ts";
+import { writeJsonList, writeStoredJson, writeStringList } from "./write.ts";
 
 /**
  * Encodes a check as Consul 1.8.7 does. Unset tags are an empty list by default, and `null` in
@@ -24,7 +24,7 @@ import { writeJsonList, writeStringList } from "./write.ts";
  */
 export function writeCheck(check: Check, nilTags: "[]" | "null" = "[]"): string {
   const tags = check.serviceTags.length === 0 ? nilTags : writeStringList(check.serviceTags);
-  return `{"Node":${quoteJson(check.node)},"CheckID":${quoteJson(check.checkId)},"Name":${quoteJson(check.name)},"Status":${quoteJson(check.status)},"Notes":${quoteJson(check.notes)},"Output":${quoteJson(check.output)},"ServiceID":${quoteJson(check.serviceId)},"ServiceName":${quoteJson(check.serviceName)},"ServiceTags":${tags},"Type":${quoteJson(check.type)},"Definition":${writeDefinition(check.definition)},"CreateIndex":${check.createIndex},"ModifyIndex":${check.modifyIndex}}`;
+  return `{"Node":${quoteJson(check.node)},"CheckID":${quoteJson(check.checkId)},"Name":${quoteJson(check.name)},"Status":${quoteJson(check.status)},"Notes":${quoteJson(check.notes)},"Output":${quoteJson(check.output)},"ServiceID":${quoteJson(check.serviceId)},"ServiceName":${quoteJson(check.serviceName)},"ServiceTags":${tags},"Type":${quoteJson(check.type)},"Definition":${writeStoredJson(check.definition)},"CreateIndex":${check.createIndex},"ModifyIndex":${check.modifyIndex}}`;
 }
 
 export function writeChecks(checks: readonly Check[]): string {
@@ -33,16 +33,6 @@ export function writeChecks(checks: readonly Check[]): string {
 
 /** Memoized `writeChecks`, for responses that are sent to many clients. */
 export const writeCheckList = memoizeRecurring(writeChecks);
-
-/**
- * Encodes a `Check.definition` value that the `definition` decoder produced. Returns `{}` if the
- * value is absent.
- */
-function writeDefinition(checkDefinitionField: unknown): string {
-  return typeof checkDefinitionField === "object" && checkDefinitionField !== null
-    ? writeJson(checkDefinitionField as JsonObject)
-    : "{}";
-}
 
 const definitionBody = goStruct(
   "structs.HealthCheckDefinition",
@@ -96,7 +86,7 @@ export const checkDefinitionField: GoFieldDecoder<JsonObject | undefined> = {
 
 function normalizeDefinition(decoded: DefinitionBody): JsonObject | undefined {
   const time = (value: bigint): string | undefined =>
-    value === 0n ? undefined : formatJsonDuration(value);
+    value === 0n ? undefined : formatDuration(value);
   const normalized: JsonObject = {
     Interval: time(decoded.IntervalDuration || decoded.Interval),
     OutputMaxSize: decoded.OutputMaxSize === 0 ? undefined : decoded.OutputMaxSize,

@@ -96,8 +96,8 @@ const nestedCheck = goStruct(
   CHECK_NAMES,
 );
 
-const address = goStruct("structs.ServiceAddress", { Address: goString, Port: goInt });
-const weights = goStruct("structs.Weights", { Passing: goInt, Warning: goInt });
+export const address = goStruct("structs.ServiceAddress", { Address: goString, Port: goInt });
+export const weights = goStruct("structs.Weights", { Passing: goInt, Warning: goInt });
 
 const SERVICE_FIELDS = {
   ...TENANCY_FIELDS,

@@ -1,4 +1,4 @@
-import { formatDuration, requireDuration } from "../../lib/util/duration.ts";
+import { requireDuration } from "../../lib/util/duration.ts";
 import {
   createTypeMismatchError,
   type GoDecoder,
@@ -16,7 +16,8 @@ import {
   readGoString,
 } from "../../lib/util/encoding/go-json.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { mapValues, sortKeys } from "../../lib/util/objects.ts";
 
 /** The JSON contains a field that the struct does not define. */
 export class UnknownFieldError extends JsonDecodeError {
@@ -236,9 +237,7 @@ export function goStruct<F extends Fields>(
   const byFold = indexGoFieldNames(fields);
   const spellings = new Map(Object.entries(options.spellings ?? {}));
   // The cast is safe because each zero value has the type of its field.
-  const zero = Object.fromEntries(
-    Object.entries(fields).map(([field, kind]) => [field, kind.zero]),
-  ) as DecodedStruct<F>;
+  const zero = mapValues(fields, (kind) => kind.zero) as DecodedStruct<F>;
   const shortName = getGoStructName(name);
   return {
     shape: { kind: "struct", fields, options },
@@ -288,20 +287,10 @@ function isZeroValue(value: unknown): boolean {
   );
 }
 
-/** Formats a duration as Consul does in JSON. */
-export function formatJsonDuration(value: bigint): string {
-  return formatDuration(value);
-}
-
 /** Decodes like Go's `interface {}`: all numbers become float64, and object keys are sorted. */
 function sortedJson(value: JsonValue): JsonValue {
   if (isJsonArray(value)) return value.map(sortedJson);
   if (typeof value === "number" || typeof value === "bigint") return toFloat64(value);
   if (!isJsonObject(value)) return value;
-  const object: JsonObject = value;
-  return Object.fromEntries(
-    Object.keys(object)
-      .sort()
-      .map((name) => [name, sortedJson(object[name] ?? null)]),
-  );
+  return mapValues(sortKeys(value), (member) => sortedJson(member ?? null));
 }

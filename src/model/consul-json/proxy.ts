@@ -1,4 +1,4 @@
-import { type JsonObject, writeJson } from "../../lib/util/json.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import { omitUndefined } from "../../lib/util/objects.ts";
 import {
   type DecodedValue,
@@ -18,21 +18,7 @@ import {
   unsupportedPeeringField,
 } from "./unsupported.ts";
 
-const EMPTY_PROXY = `{"MeshGateway":{},"Expose":{}}`;
-
-/** Encodes `ServiceInstance.proxy`. An absent value is encoded as empty proxy settings. */
-export function writeProxySettings(settings: unknown): string {
-  return typeof settings === "object" && settings !== null
-    ? writeJson(settings as JsonObject)
-    : EMPTY_PROXY;
-}
-
-/** Encodes `ServiceInstance.connect`. An absent value is encoded as `{}`. */
-export function writeConnectSettings(settings: unknown): string {
-  return typeof settings === "object" && settings !== null
-    ? writeJson(settings as JsonObject)
-    : "{}";
-}
+export const EMPTY_PROXY = `{"MeshGateway":{},"Expose":{}}`;
 
 const meshGateway = goStruct("structs.MeshGatewayConfig", { Mode: goString });
 const UPSTREAM = {

@@ -2,6 +2,7 @@ import type { JsonValue } from "../../lib/util/json.ts";
 import type { CatalogNode, CatalogRegistration, Check, ServiceInstance } from "../catalog.ts";
 import { getWeightsError } from "../service-rules.ts";
 import { checkDefinitionField, inferCheckType } from "./check.ts";
+import { address, weights } from "./definition.ts";
 import {
   type DecodedValue,
   type DecodeOptions,
@@ -24,8 +25,6 @@ import {
   unsupportedPeeringField,
 } from "./unsupported.ts";
 
-const address = goStruct("structs.ServiceAddress", { Address: goString, Port: goInt });
-const weights = goStruct("structs.Weights", { Passing: goInt, Warning: goInt });
 export const SERVICE_FIELDS = {
   ...TENANCY_FIELDS,
   PeerName: unsupportedPeeringField,

@@ -1,4 +1,4 @@
-import { quoteJson } from "../../lib/util/json.ts";
+import { type JsonObject, quoteJson, writeJson } from "../../lib/util/json.ts";
 
 /** Encodes a list of strings. `undefined` becomes `null`, like a nil slice in Go. */
 export function writeStringList(texts: readonly string[] | undefined): string {
@@ -30,4 +30,11 @@ export function writeJsonList<T>(items: readonly T[], write: (item: T) => string
 
 function byName(a: readonly [string, unknown], b: readonly [string, unknown]): number {
   return a[0] < b[0] ? -1 : a[0] > b[0] ? 1 : 0;
+}
+
+/** Encodes settings that a row stores as a decoder produced them, or `absent` if it has none. */
+export function writeStoredJson(settings: unknown, absent = "{}"): string {
+  return typeof settings === "object" && settings !== null
+    ? writeJson(settings as JsonObject)
+    : absent;
 }

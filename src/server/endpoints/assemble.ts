@@ -7,6 +7,8 @@ import type {
   KvEntry,
   MethodRequest,
   PagedMethodName,
+  ReadMethodName,
+  ReadMethodValue,
 } from "../../model/index.ts";
 import { sortByNetworkDistanceInSteps } from "../reads/near.ts";
 import {
@@ -16,7 +18,6 @@ import {
   type StateStore,
 } from "../state/index.ts";
 import { paginateInstancesInSteps } from "./instance-page.ts";
-import type { ReadMethodName, ReadMethodValue } from "./reads.ts";
 
 export type PagedReadName = PagedMethodName & ReadMethodName;
 

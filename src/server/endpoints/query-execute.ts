@@ -11,6 +11,7 @@ import { runAllSteps } from "../../lib/util/steps.ts";
 import {
   getCaller,
   type InstanceWithChecks,
+  type LocalQueryExecution,
   MAX_SMALL_LOOKUP_ROWS,
   type MethodRequest,
   type MethodResponse,
@@ -38,21 +39,6 @@ const MAX_WHOLE_QUERY_INSTANCES = 400;
  * an instance is found, it is moved to the front of the results, as in Consul.
  */
 const SOURCE_SEARCH_DEPTH = 10;
-
-/** The result of executing a prepared query synchronously against local state. */
-export interface LocalQueryExecution {
-  readonly execution: QueryExecution;
-  /**
-   * True if the instances are unordered and the caller must shuffle them. False if the instances
-   * are sorted by network distance. Changes in network distance do not trigger `watch`.
-   */
-  readonly needsShuffle: boolean;
-  /**
-   * Calls `changed` once when the query or its results change. Must be called in the same tick as
-   * the read.
-   */
-  watch(changed: () => void): Disposable;
-}
 
 type Request = MethodRequest<"Query.Execute">;
 

@@ -8,6 +8,7 @@ import {
   type KeyRange,
   type MethodName,
   type MethodRequest,
+  type ReadMethodName,
   type ResolvedTokenPermissions,
   type TxnOp,
   type TxnResponse,
@@ -29,10 +30,8 @@ import { readAcl, readSelfToken } from "./acl/read.ts";
 import { readChanges } from "./changes.ts";
 import { checkQueryId } from "./query.ts";
 import { createQueryNotFoundError, findQueryResults, resolveQuery } from "./query-resolve.ts";
-import type { ReadHandler, ReadMethodName } from "./read-handler.ts";
+import type { ReadHandler } from "./read-handler.ts";
 import { normalizeTxn } from "./registration.ts";
-
-export type { ReadMethodName, ReadMethodValue } from "./read-handler.ts";
 
 const MESH_KINDS = [
   "api-gateway",

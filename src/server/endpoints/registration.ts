@@ -105,12 +105,8 @@ function validateMeshSettings({
   // The cast is safe because the decoder produced a JSON object.
   const settings = proxy as JsonObject | undefined;
   const native = (connect as JsonObject | undefined)?.["Native"] === true;
-  return formatErrorList(
-    getMeshServiceErrors(
-      { kind, port, proxy: settings, connect: { native, sidecar: undefined } },
-      "",
-    ),
-  );
+  const service = { kind, port, proxy: settings, connect: { native, sidecar: undefined } };
+  return formatErrorList(getMeshServiceErrors(service, "")) || undefined;
 }
 
 function throwIfInvalid(problem: string | undefined): void {

@@ -10,9 +10,13 @@ import {
   serviceHealthFilterType,
   serviceNodeFilterType,
 } from "../../model/filter/index.ts";
-import type { MethodRequest, ReadOptions } from "../../model/index.ts";
+import type {
+  MethodRequest,
+  ReadMethodName,
+  ReadMethodValue,
+  ReadOptions,
+} from "../../model/index.ts";
 import { createInstancePaginator } from "./instance-page.ts";
-import type { ReadMethodName, ReadMethodValue } from "./reads.ts";
 
 /**
  * Filters or paginates the result of a read. If `isPart` is set, the value is one part of a large

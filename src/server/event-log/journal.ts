@@ -1,4 +1,5 @@
 import { estimateSize } from "../../lib/util/estimate-size.ts";
+import { Listeners } from "../../lib/util/listeners.ts";
 import {
   isEventAboutService,
   type JournalEvent,
@@ -35,7 +36,7 @@ export class Journal {
   readonly #keys: KeyEventIndex;
   readonly #others = new JournalEventBuffer(MAX_JOURNAL_BUFFER_EVENTS, MAX_JOURNAL_BUFFER_BYTES);
   readonly #instances = new JournalEventBuffer(MAX_INSTANCE_EVENTS, MAX_JOURNAL_BUFFER_BYTES);
-  readonly #waiters = new Set<() => void>();
+  readonly #waiters = new Listeners<void>();
   #last = 0;
 
   constructor({ id, server, wall, changes }: JournalOptions) {
@@ -51,14 +52,14 @@ export class Journal {
     const now = this.#wall();
     for (let at = position; at < this.#changes.end; at++)
       if (this.#changes.get(at).kind !== "instance") this.#keys.push(++this.#last, now, at);
-    if (this.#waiters.size > 0) this.#wake();
+    this.#waiters.emitAndClear();
   }
 
   record(what: JournalPayload): void {
     this.#last += 1;
     const buffer = what.kind === "instance" ? this.#instances : this.#others;
     buffer.push({ id: this.#last, at: this.#wall(), what });
-    if (this.#waiters.size > 0) this.#wake();
+    this.#waiters.emitAndClear();
   }
 
   /**
@@ -96,14 +97,7 @@ export class Journal {
 
   /** Registers a callback that runs once, on the next event. */
   onNext(run: () => void): Disposable {
-    this.#waiters.add(run);
-    return { [Symbol.dispose]: () => void this.#waiters.delete(run) };
-  }
-
-  #wake(): void {
-    const waiting = [...this.#waiters];
-    this.#waiters.clear();
-    for (const run of waiting) run();
+    return this.#waiters.add(run);
   }
 }
 

@@ -7,6 +7,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { parseDuration } from "../../lib/util/duration.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { isSameUuid } from "../../lib/util/uuid.ts";
@@ -471,7 +472,8 @@ export class MemberReconciler {
     const service = at?.services.find(({ id }) => id === "consul");
     if (
       wanted.service !== undefined &&
-      (service?.port !== wanted.service.port || !isSameStringMap(service.meta, wanted.service.meta))
+      (service?.port !== wanted.service.port ||
+        !deepEqual(service.meta ?? {}, wanted.service.meta ?? {}))
     )
       return false;
     const check = state.health
@@ -560,16 +562,6 @@ function serfCheck(node: string): Omit<Check, "createIndex" | "modifyIndex"> {
 function withoutIndexes(node: CatalogNode): CatalogRegistration["node"] {
   const { createIndex: _created, modifyIndex: _modified, ...rest } = node;
   return rest;
-}
-
-function isSameStringMap(
-  a: Readonly<Record<string, string>> | undefined,
-  b: Readonly<Record<string, string>> | undefined,
-): boolean {
-  const left = Object.entries(a ?? {});
-  return (
-    left.length === Object.keys(b ?? {}).length && left.every(([key, value]) => b?.[key] === value)
-  );
 }
 
 /** Returns the tagged addresses of a node whose LAN and WAN addresses are the same. */

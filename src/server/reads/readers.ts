@@ -3,12 +3,14 @@ import { FilterCache } from "../../model/filter/index.ts";
 import {
   isPagedMethod,
   type MethodRequest,
+  type ReadMethodName,
+  type ReadMethodValue,
   type ReadOptions,
   RPC_METHODS,
 } from "../../model/index.ts";
 import type { AuthorizationContext } from "../access/authorization.ts";
 import type { ServerContext } from "../context.ts";
-import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "../endpoints/reads.ts";
+import { READ_HANDLERS } from "../endpoints/reads.ts";
 import { compileFilterAndPagination, supportsFilterOrPagination } from "../endpoints/select.ts";
 import { PageScan, type StateRead } from "../state/index.ts";
 import { CatalogReadCache } from "./catalog-read-cache.ts";

@@ -17,13 +17,13 @@ import {
   type MethodRequest,
   type MethodResponse,
   type ReadMeta,
+  type ReadMethodName,
   type ReadOptions,
   type ReadResponse,
   RPC_METHODS,
 } from "../../model/index.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
-import type { ReadMethodName } from "../endpoints/reads.ts";
 import type { LeaderForwarder } from "../forward.ts";
 import { createAwaitingSnapshotError } from "../leader/initial-snapshot.ts";
 import type { IndexedResult, StateRead } from "../state/index.ts";

@@ -7,6 +7,7 @@ import {
 } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson, writeJson, writeLargeJson } from "../../../lib/util/json.ts";
+import { sortKeys } from "../../../lib/util/objects.ts";
 import type { Authorizer } from "../../../model/acl/index.ts";
 import { memberFilterType } from "../../../model/filter/index.ts";
 import { type AgentMember, DEFAULT_READ_OPTIONS, KVORUM_VERSION } from "../../../model/index.ts";
@@ -250,11 +251,7 @@ function parseLogLevel(text: string): LogLevel {
 }
 
 function writeMember(member: AgentMember): string {
-  return `{"Name":${quoteJson(member.name)},"Addr":${quoteJson(member.address)},"Port":${member.port},"Tags":${writeJson(sortTags(member.tags))},"Status":${member.status},"ProtocolMin":${member.protocolMin},"ProtocolMax":${member.protocolMax},"ProtocolCur":${member.protocolCur},"DelegateMin":${member.delegateMin},"DelegateMax":${member.delegateMax},"DelegateCur":${member.delegateCur}}`;
-}
-
-function sortTags(tags: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-  return Object.fromEntries(Object.entries(tags).sort(([a], [b]) => (a < b ? -1 : 1)));
+  return `{"Name":${quoteJson(member.name)},"Addr":${quoteJson(member.address)},"Port":${member.port},"Tags":${writeJson(sortKeys(member.tags))},"Status":${member.status},"ProtocolMin":${member.protocolMin},"ProtocolMax":${member.protocolMax},"ProtocolCur":${member.protocolCur},"DelegateMin":${member.delegateMin},"DelegateMax":${member.delegateMax},"DelegateCur":${member.delegateCur}}`;
 }
 
 /**

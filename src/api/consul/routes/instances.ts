@@ -14,6 +14,7 @@ import type { HttpApiRequest } from "../request.ts";
 import { respondWithList, selectListRows } from "../responses/list-response.ts";
 import { queryParam, type Route } from "../route.ts";
 import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
+import { META } from "./catalog.ts";
 import { INSTANCES_FORMAT, parsePassingParam } from "./health.ts";
 
 /**
@@ -32,12 +33,7 @@ export const instanceRoutes: readonly Route[] = [
         "A filter expression, with the same selectors as health/service",
       ),
       queryParam("tag", "text", "Only instances that have all of these tags", "repeatable"),
-      queryParam(
-        "node-meta",
-        "text",
-        "Filter by node metadata, as `name:value`. All pairs must match",
-        "repeatable",
-      ),
+      META,
       queryParam("passing", "boolean", "Only instances whose checks are all passing"),
       queryParam(
         "sort",

@@ -12,9 +12,7 @@ import {
 import { forEachPage, respondWithList, selectListRows } from "../responses/list-response.ts";
 import { buildQueryMetaHeaders, emptyResponse } from "../responses/route-response.ts";
 import { pathParam, queryParam, type Route } from "../route.ts";
-import { requirePathParam } from "./catalog.ts";
-
-const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
+import { FILTER, requirePathParam } from "./catalog.ts";
 
 /** Routes that Consul's web UI uses. They are not part of its documented API. */
 export const internalRoutes: readonly Route[] = [

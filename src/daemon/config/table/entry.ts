@@ -1,5 +1,6 @@
 import { durationToMs, formatDurationMs, parseDuration } from "../../../lib/util/duration.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
+import { mapValues } from "../../../lib/util/objects.ts";
 import type { ConfigReader } from "../reader.ts";
 import {
   BOOL_SETTING_KIND,
@@ -83,9 +84,7 @@ export function readSettings<G extends Readonly<Record<string, SettingDefinition
   reader: ConfigReader,
   group: G,
 ): SettingValues<G> {
-  return Object.fromEntries(
-    Object.entries(group).map(([name, entry]) => [name, entry.read(reader)]),
-  ) as SettingValues<G>;
+  return mapValues(group, (entry) => entry.read(reader)) as SettingValues<G>;
 }
 
 type SettingFactory<T, W extends SettingValue> = (

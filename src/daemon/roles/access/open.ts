@@ -1,7 +1,6 @@
-import type { DnsLocalStateReader } from "../../../api/dns/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import type { RpcBackend } from "../../../model/index.ts";
+import type { LocalStateReader, RpcBackend } from "../../../model/index.ts";
 import type { AgentTokens, RuntimeConfig } from "../../config/index.ts";
 import type { NodePlatform } from "../options.ts";
 import { AgentAclResolver } from "./agent-access.ts";
@@ -15,7 +14,7 @@ interface AgentAcls {
   readonly access: AgentAclResolver | undefined;
   /** Applies the tokens of a reloaded configuration. */
   reloadTokens(configured: AgentTokens): Promise<void>;
-  guardReads(reads: DnsLocalStateReader): DnsLocalStateReader;
+  guardReads(reads: LocalStateReader): LocalStateReader;
 }
 
 interface AgentAclsDeps {

@@ -179,7 +179,11 @@ export async function unlessMissing<T>(work: Promise<T>): Promise<T | undefined>
   }
 }
 
-async function withDiskError<T>(action: string, path: string, work: () => Promise<T>): Promise<T> {
+export async function withDiskError<T>(
+  action: string,
+  path: string,
+  work: () => Promise<T>,
+): Promise<T> {
   try {
     return await work();
   } catch (error) {

@@ -13,13 +13,12 @@ import {
 } from "node:fs/promises";
 import { freemem, totalmem } from "node:os";
 import { dirname, join } from "node:path";
-import { wrapError } from "../../util/errors.ts";
 import { TimeSlicer } from "../event-loop/time-slicer.ts";
 import type { Clock } from "../interfaces.ts";
 import type { DirectoryContent, FileRoom, PrivateFileWriter } from "../net/host-interfaces.ts";
 import { hasDirectoryContent, replaceDirectoryAtomically } from "./atomic-directory.ts";
 import { getBlockBytes } from "./block-size.ts";
-import { unlessMissing } from "./files.ts";
+import { unlessMissing, withDiskError } from "./files.ts";
 import { canAccess } from "./read-text.ts";
 import { removeTree } from "./remove-tree.ts";
 
@@ -73,7 +72,7 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
   }
 
   async makeDirectory(path: string, owner: Owner): Promise<void> {
-    await withDiskError(path, async () => {
+    await withDiskError("write", path, async () => {
       await mkdir(dirname(path), { recursive: true, mode: TRAVERSE_ONLY_MODE });
       await mkdir(path, { recursive: true, mode: 0o700 });
       await ensureOwner(path, owner);
@@ -86,7 +85,7 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
     content: Uint8Array,
     { mode, ...owner }: Owner & { readonly mode: number },
   ): Promise<void> {
-    await withDiskError(path, async () => {
+    await withDiskError("write", path, async () => {
       await mkdir(dirname(path), { recursive: true, mode: TRAVERSE_ONLY_MODE });
       // Remove the old file first. It may be read-only, and only root could then open it for
       // writing.
@@ -100,7 +99,7 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
   }
 
   replaceDirectory(path: string, content: DirectoryContent): Promise<void> {
-    return withDiskError(path, () =>
+    return withDiskError("write", path, () =>
       replaceDirectoryAtomically(path, content, new TimeSlicer(this.#clock)),
     );
   }
@@ -126,7 +125,7 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
   async shareWithGroup(directory: string, gid: number, signal: AbortSignal): Promise<boolean> {
     const found = await stat(directory).catch(() => undefined);
     if (found === undefined || process.platform !== "linux") return false;
-    await withDiskError(directory, () => shareContentsWithGroup(directory, gid, signal));
+    await withDiskError("write", directory, () => shareContentsWithGroup(directory, gid, signal));
     return true;
   }
 
@@ -149,14 +148,6 @@ async function ensureOwner(path: string, { uid, gid }: Owner): Promise<void> {
   const now = await stat(path);
   if ((uid !== -1 && uid !== now.uid) || (gid !== -1 && gid !== now.gid))
     await chown(path, uid, gid);
-}
-
-async function withDiskError(path: string, run: () => Promise<void>): Promise<void> {
-  try {
-    await run();
-  } catch (error) {
-    throw wrapError("disk", `Cannot write "${path}"`, error);
-  }
 }
 
 /**

@@ -61,8 +61,6 @@ type JobFault =
 interface JobStatus {
   readonly name: string;
   readonly problem: string | undefined;
-  /** Time since the last success, or `undefined` if there has been none. */
-  readonly successAgeMs: number | undefined;
   /** Set while the job is overdue. */
   readonly fault: JobFault | undefined;
 }
@@ -79,7 +77,6 @@ export class Job implements Disposable {
   readonly #spec: JobSpec;
   readonly #clock: MonotonicClock;
   readonly #remove: () => void;
-  #succeededAt: number | undefined;
   #failures: FailureStreak | undefined;
   /** When the current run started or last made progress. */
   #runningSince: number | undefined;
@@ -109,9 +106,8 @@ export class Job implements Disposable {
 
   /** Clears the failures. In a long run, this reports progress and restarts the timeout. */
   recordSuccess(): void {
-    this.#succeededAt = this.#clock.now();
     this.#failures = undefined;
-    if (this.#runningSince !== undefined) this.#runningSince = this.#succeededAt;
+    if (this.#runningSince !== undefined) this.#runningSince = this.#clock.now();
   }
 
   /** Records an error that the job handles itself. The current run then counts as failed. */
@@ -128,8 +124,7 @@ export class Job implements Disposable {
   getStatus(): JobStatus {
     const { name, problem } = this.#spec;
     const now = this.#clock.now();
-    const successAgeMs = this.#succeededAt === undefined ? undefined : now - this.#succeededAt;
-    return { name, problem, successAgeMs, fault: this.#findFault(now) };
+    return { name, problem, fault: this.#findFault(now) };
   }
 
   [Symbol.dispose](): void {

@@ -23,7 +23,7 @@ type MountStorage = { readonly mount: Mount } & (
 
 /** Storage that the task defines by name, and that its containers use through `task` mounts. */
 export type VolumeStorage = { readonly name: string; readonly isMounted: boolean } & (
-  | { readonly kind: "scratch"; readonly inMemory: boolean; readonly sizeBytes: number | undefined }
+  | { readonly kind: "scratch"; readonly sizeBytes: number | undefined }
   | { readonly kind: "files"; readonly files: readonly FileSource[] }
   | { readonly kind: "nfs"; readonly source: NfsExport }
   /** With `perSlot`, each replica uses the volume object `VOLUMENAME-ORDINAL`. */
@@ -75,6 +75,6 @@ function classifyVolume(
     const { Name: volumeName, PerSlot: perSlot = false } = Persistent;
     return { kind: "persistent", name, isMounted, volumeName, perSlot };
   }
-  const { InMemory: inMemory = false, SizeBytes: sizeBytes } = Scratch ?? {};
-  return { kind: "scratch", name, isMounted, inMemory, sizeBytes };
+  const { SizeBytes: sizeBytes } = Scratch ?? {};
+  return { kind: "scratch", name, isMounted, sizeBytes };
 }

@@ -1,3 +1,4 @@
+import type { ReadMethodName } from "../../../model/index.ts";
 import {
   EMPTY_ASSIGNMENTS,
   getTrustedCaCertificates,
@@ -5,7 +6,7 @@ import {
   type WorkloadMethodName,
   withKeyAccessVariable,
 } from "../../../model/workload/index.ts";
-import type { ReadHandler, ReadMethodName } from "../../endpoints/read-handler.ts";
+import type { ReadHandler } from "../../endpoints/read-handler.ts";
 import { issueTaskToken } from "../access/task-signatures.ts";
 import { areWorkloadsActive, readWorkloadsActive } from "../activation.ts";
 import { readKubernetesEnabled, readNodePods } from "./kubelet.ts";

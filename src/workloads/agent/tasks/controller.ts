@@ -23,6 +23,7 @@ import {
   type ContainerStatus,
   hasTaskContainerExited,
   isAboutDisk,
+  isEndedState,
   listDeliveries,
   mayReceiveTraffic,
   type TaskState,
@@ -54,12 +55,7 @@ import {
   RETRY_MIN_MS,
   STEP_FAILURE_THRESHOLD_MS,
 } from "./limits.ts";
-import {
-  type DriverStep,
-  getNextTaskStep,
-  isShutdownDesired,
-  isTerminalTaskState,
-} from "./steps.ts";
+import { type DriverStep, getNextTaskStep, isShutdownDesired } from "./steps.ts";
 
 export interface TaskControllerOptions {
   readonly clock: Clock;
@@ -133,7 +129,7 @@ export class TaskController {
 
   /** Whether the task may be running on this node. */
   get isLive(): boolean {
-    return this.#mayHaveStarted && !this.#isStopped && !isTerminalTaskState(this.#status.state);
+    return this.#mayHaveStarted && !this.#isStopped && !isEndedState(this.#status.state);
   }
 
   /** Applies the latest assignment from the servers. */
@@ -204,8 +200,8 @@ export class TaskController {
    * Stops the task in any state and removes its resources. Call this only after `run` has ended.
    */
   async remove(): Promise<void> {
-    await (isTerminalTaskState(this.#status.state) ? this.#deregister() : this.#drain());
-    if (!isTerminalTaskState(this.#status.state)) await this.#options.driver.stop(this.#work);
+    await (isEndedState(this.#status.state) ? this.#deregister() : this.#drain());
+    if (!isEndedState(this.#status.state)) await this.#options.driver.stop(this.#work);
     this.#isStopped = true;
     await this.#options.driver.remove(this.#work.task.id);
   }
@@ -215,7 +211,7 @@ export class TaskController {
     const before = this.#progress;
     this.#progress = progress;
     const { state, cause } = this.#status;
-    if (isTerminalTaskState(state) || deepEqual(before, progress)) return;
+    if (isEndedState(state) || deepEqual(before, progress)) return;
     const { info } = progress;
     const getEntry = (of: TaskProgress | undefined): unknown => [
       of?.ready,
@@ -476,7 +472,7 @@ export class TaskController {
     if (containers === undefined) return {};
     const address = this.#progress?.info?.address ?? this.#status.address;
     // A restored row can list containers that this agent has removed and forgotten since.
-    const isOutdated = this.#progress === undefined && isTerminalTaskState(state);
+    const isOutdated = this.#progress === undefined && isEndedState(state);
     return {
       containers: isOutdated ? containers.map(markEnded) : containers,
       ready: ready === true && state === "running",

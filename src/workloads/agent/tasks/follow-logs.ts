@@ -1,13 +1,13 @@
 import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
-import type {
-  LogLine,
-  TaskLogOptions,
-  TaskRow,
-  TaskStatus,
+import {
+  isEndedState,
+  type LogLine,
+  type TaskLogOptions,
+  type TaskRow,
+  type TaskStatus,
 } from "../../../model/workload/index.ts";
 import { selectContainerAttempt } from "./container-attempts.ts";
 import type { TaskDriver } from "./interfaces.ts";
-import { isTerminalTaskState } from "./steps.ts";
 
 /** Interval at which a followed container that is not running is checked for a start. */
 const START_POLL_INTERVAL_MS = 500;
@@ -52,7 +52,7 @@ export async function* streamTaskLogs(
         continue;
       }
     }
-    if (status === undefined || isTerminalTaskState(status.state)) return;
+    if (status === undefined || isEndedState(status.state)) return;
     await sleepUnlessAborted(clock, START_POLL_INTERVAL_MS, signal);
   }
 }

@@ -7,10 +7,11 @@ import {
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
-import type {
-  NodeDescription,
-  RemovalFailures,
-  TaskStatus,
+import {
+  isEndedState,
+  type NodeDescription,
+  type RemovalFailures,
+  type TaskStatus,
 } from "../../../model/workload/index.ts";
 import type { TaskDispatcherClient } from "./interfaces.ts";
 import {
@@ -19,7 +20,6 @@ import {
   RETRY_MIN_MS,
   STATUS_REPORT_DEBOUNCE_MS,
 } from "./limits.ts";
-import { isTerminalTaskState } from "./steps.ts";
 
 export interface TaskStatusReporterOptions {
   readonly nodeId: string;
@@ -55,7 +55,7 @@ export class TaskStatusReporter {
 
   status(taskId: string, status: TaskStatus): void {
     this.#statuses.set(taskId, status);
-    if (status.state === "ready" || status.state === "running" || isTerminalTaskState(status.state))
+    if (status.state === "ready" || status.state === "running" || isEndedState(status.state))
       this.#scheduleSend(0);
     else this.#scheduleSend(STATUS_REPORT_DEBOUNCE_MS);
   }

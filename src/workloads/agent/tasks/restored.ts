@@ -3,6 +3,7 @@
 
 import { encodeError, quote } from "../../../model/index.ts";
 import {
+  isEndedState,
   listContainers,
   listPersistentVolumes,
   type TaskRow,
@@ -10,14 +11,14 @@ import {
 } from "../../../model/workload/index.ts";
 import { explainExit } from "./errors.ts";
 import type { TaskOutcome } from "./outcomes.ts";
-import { isLaterTaskState, isShutdownDesired, isTerminalTaskState } from "./steps.ts";
+import { isLaterTaskState, isShutdownDesired } from "./steps.ts";
 
 const ENDED_AFTER_BACKUP = "ended after the backup that was restored";
 export const RESTARTED_AFTER_RESTORE = "starting again after a restore";
 
 /** Returns whether the servers expect a task to run now or later. */
 export function isExpectedToRun({ desiredState, status }: TaskRow): boolean {
-  return !isShutdownDesired(desiredState) && !isTerminalTaskState(status.state);
+  return !isShutdownDesired(desiredState) && !isEndedState(status.state);
 }
 
 /** Reports whether a restore has taken a task back to the time before it was allowed to start. */

@@ -1,4 +1,4 @@
-import { TASK_STATES, type TaskState } from "../../../model/workload/index.ts";
+import { isEndedState, TASK_STATES, type TaskState } from "../../../model/workload/index.ts";
 
 /** A task's next action: a plain state transition, a driver operation, or waiting for a change. */
 export type TaskStep =
@@ -19,17 +19,12 @@ export function isShutdownDesired(desired: TaskState): boolean {
   return isLaterTaskState(desired, "complete");
 }
 
-/** Returns whether a state is terminal. */
-export function isTerminalTaskState(state: TaskState): boolean {
-  return isLaterTaskState(state, "running");
-}
-
 /**
  * Returns a task's next step. As in Swarm, the observed state only advances, up to the desired
  * state.
  */
 export function getNextTaskStep(state: TaskState, desired: TaskState): TaskStep {
-  if (isTerminalTaskState(state)) return { kind: "rest" };
+  if (isEndedState(state)) return { kind: "rest" };
   if (isShutdownDesired(desired)) return { kind: "work", work: "stop" };
   // Finish a step that is in progress, even if it leads past the desired state.
   if (state === "preparing") return { kind: "work", work: "prepare" };

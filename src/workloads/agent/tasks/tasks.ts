@@ -8,12 +8,13 @@ import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import type {
-  NodeAssignments,
-  TaskRow,
-  TaskStatus,
-  TaskWithPorts,
-  VolumeRow,
+import {
+  isEndedState,
+  type NodeAssignments,
+  type TaskRow,
+  type TaskStatus,
+  type TaskWithPorts,
+  type VolumeRow,
 } from "../../../model/workload/index.ts";
 import { TaskController, type TaskControllerOptions } from "./controller.ts";
 import type { VolumeDiskChecker } from "./docker/data/disk-check.ts";
@@ -40,7 +41,7 @@ import {
   RESTARTED_AFTER_RESTORE,
   sharesData,
 } from "./restored.ts";
-import { isLaterTaskState, isShutdownDesired, isTerminalTaskState } from "./steps.ts";
+import { isLaterTaskState, isShutdownDesired } from "./steps.ts";
 import type { TaskRecordStore } from "./supervisor/record.ts";
 import type { VolumeRemover } from "./volume-remover.ts";
 
@@ -169,9 +170,7 @@ export class TaskManager {
     return (
       this.#hasAssignments &&
       this.#restored.size === 0 &&
-      [...this.#running.values()].every(({ controller }) =>
-        isTerminalTaskState(controller.status.state),
-      )
+      [...this.#running.values()].every(({ controller }) => isEndedState(controller.status.state))
     );
   }
 
@@ -184,7 +183,7 @@ export class TaskManager {
   listLive(): readonly Pick<TaskController, "work" | "status" | "noteExit">[] {
     return [...this.#running.values()]
       .map(({ controller }) => controller)
-      .filter(({ status }) => !isTerminalTaskState(status.state));
+      .filter(({ status }) => !isEndedState(status.state));
   }
 
   /** Returns a task's assignment and its latest status, which the servers may not have yet. */
@@ -313,7 +312,7 @@ export class TaskManager {
     const assigned = [...this.#running.values()].map(({ controller }) => controller);
     this.#options.onPorts?.(
       [...assigned, ...this.#removing.values()]
-        .filter(({ work, status }) => hasPorts(work) && !isTerminalTaskState(status.state))
+        .filter(({ work, status }) => hasPorts(work) && !isEndedState(status.state))
         .map(({ work, status }) => ({ ...work.task, status })),
     );
   }
@@ -325,8 +324,7 @@ export class TaskManager {
         ...[...this.#running.values()].map((one) => one.controller),
       ].some(
         ({ work, status }) =>
-          !isTerminalTaskState(status.state) &&
-          work.task.volumes?.some(({ volumeId }) => volumeId === id),
+          !isEndedState(status.state) && work.task.volumes?.some(({ volumeId }) => volumeId === id),
       );
     this.#options.volumeRemover.sweep(this.#volumes, isInUse);
   }
@@ -363,7 +361,7 @@ export class TaskManager {
   /** Returns the status from which to continue, if the stored one comes from a backup. */
   #findNewerStatus(task: TaskRow): TaskStatus | undefined {
     const { outcomes, clock } = this.#options;
-    if (isTerminalTaskState(task.status.state)) return undefined;
+    if (isEndedState(task.status.state)) return undefined;
     const outcome = outcomes.get(task.id);
     // If the workload is still there, the usual steps find it, with the details of its exit.
     if (outcome !== undefined && outcome.state !== "shutdown")
@@ -431,7 +429,7 @@ export class TaskManager {
         this.#options.getDriver(other.work.task) === driver);
     const isStillStopping = ({ controller }: Running): boolean =>
       isShutdownDesired(controller.work.task.desiredState) &&
-      (isRestored || isTerminalTaskState(controller.work.task.status.state)) &&
+      (isRestored || isEndedState(controller.work.task.status.state)) &&
       mayConflict(controller);
     while (
       [...this.#removing.values()].some(mayConflict) ||
@@ -466,9 +464,7 @@ export class TaskManager {
   async #reconcileDriver(driver: TaskDriver): Promise<void> {
     const controllers = [...this.#running.values()].map(({ controller }) => controller);
     await driver.reconcile?.(
-      controllers
-        .filter(({ status }) => isTerminalTaskState(status.state))
-        .map(({ work }) => work.task),
+      controllers.filter(({ status }) => isEndedState(status.state)).map(({ work }) => work.task),
     );
     await this.#removeUnassigned(driver);
   }
@@ -529,7 +525,7 @@ function hasPorts({ task }: TaskAssignment): boolean {
 
 /** Reports whether the agent has stopped a task, or is stopping it, as the servers asked. */
 function wasStoppedByRequest({ work, status }: TaskController): boolean {
-  return isTerminalTaskState(status.state)
+  return isEndedState(status.state)
     ? status.state === "shutdown"
     : isShutdownDesired(work.task.desiredState);
 }

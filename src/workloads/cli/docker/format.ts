@@ -17,6 +17,7 @@ import {
   type JsonValue,
   writeJson,
 } from "../../../lib/util/json.ts";
+import { sortKeys } from "../../../lib/util/objects.ts";
 
 /** One row of a list, keyed by the field names used in Docker's templates. */
 export type ListRow = Readonly<Record<string, string>>;
@@ -97,7 +98,7 @@ export function printList(
     return;
   }
   if (format === "json") {
-    for (const row of rows) terminal.print(JSON.stringify(sortFields(row)));
+    for (const row of rows) terminal.print(JSON.stringify(sortKeys(row)));
     return;
   }
   const names = Object.keys(listing.columns);
@@ -114,7 +115,7 @@ export function printList(
   const text = (isTable ? format.slice("table".length).trim() : format)
     .replaceAll("\\t", "\t")
     .replaceAll("\\n", "\n");
-  const lines = rows.map((row) => renderFormatTemplate(text, sortFields(row)));
+  const lines = rows.map((row) => renderFormatTemplate(text, sortKeys(row)));
   if (!isTable) for (const line of lines) terminal.print(line);
   else
     terminal.write(
@@ -143,11 +144,6 @@ export function printInspected(
   if (format === "") terminal.print(indentJson(writeJson(json)));
   else if (format === "json") terminal.print(writeJson(json));
   else for (const object of json) terminal.print(renderFormatTemplate(format, object));
-}
-
-/** Sorts fields by name, which is the order that `{{json .}}` prints. */
-function sortFields(row: ListRow): ListRow {
-  return Object.fromEntries(Object.entries(row).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** Renders a `--format` template. Throws Docker's error if the template is invalid. */

@@ -9,21 +9,19 @@ import {
   type EngineService,
   type EngineTask,
   hasRestrictedRoute,
+  STACK_NAMESPACE_LABEL,
 } from "../../../model/workload/index.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
 import { retryDuringOutage } from "./outage.ts";
 import { printServices, SERVICE_LIST_QUERY } from "./service-list.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
-/** Label that holds the name of the stack that a resource belongs to. */
-const NAMESPACE = "com.docker.stack.namespace";
-
 const POLL_INTERVAL_MS = 200;
 
 type StackObject = EngineService | EngineSecretOrConfig | EngineNetwork;
 
 const buildStackFilter = (stack: string): { readonly label: readonly string[] } => ({
-  label: [`${NAMESPACE}=${stack}`],
+  label: [`${STACK_NAMESPACE_LABEL}=${stack}`],
 });
 
 function listStackServices(
@@ -39,8 +37,10 @@ export const stackListCommand: DockerCommand = {
   flags: LIST_FLAGS.filter(({ name }) => name === "format"),
   async execute(call) {
     const counts = new Map<string, number>();
-    for (const service of await call.api.list("/services", { filters: { label: [NAMESPACE] } })) {
-      const name = service.Spec.Labels?.[NAMESPACE] ?? "";
+    for (const service of await call.api.list("/services", {
+      filters: { label: [STACK_NAMESPACE_LABEL] },
+    })) {
+      const name = service.Spec.Labels?.[STACK_NAMESPACE_LABEL] ?? "";
       counts.set(name, (counts.get(name) ?? 0) + 1);
     }
     const rows = [...counts]

@@ -8,6 +8,7 @@ import {
   withCertificateProblem,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { omitStoreMetadata } from "../plan/index.ts";
 import { RateLimitBudget } from "./budget.ts";
 import {
   DOMAIN_LIMITS,
@@ -74,13 +75,14 @@ export class CertificatePlanner {
       for (const attempt of row.attempts) this.#orders.add(attempt);
       const issue = row.firstIssue ?? (running.has(host) ? row.attempts.at(-1) : undefined);
       if (issue !== undefined) this.#getDomainBudget(host).add(issue);
-      if (!hosts.has(host) && !running.has(host)) this.#update(row, this.#planUnused(toState(row)));
+      if (!hosts.has(host) && !running.has(host))
+        this.#update(row, this.#planUnused(omitStoreMetadata(row)));
       yield;
     }
     for (const [host, tenant] of hosts) {
       if (running.has(host)) continue;
       const row = rows.get(host);
-      const state = row && toState(row);
+      const state = row && omitStoreMetadata(row);
       if (this.#settings.email !== "" && isInScope(host, this.#settings))
         this.#update(row, this.#planWanted(this.#adopt(host, state), tenant));
       else if (state !== undefined) this.#update(row, this.#planUnmanaged(state));
@@ -204,7 +206,10 @@ export class CertificatePlanner {
   }
 
   #update(row: CertificateRow | undefined, put: HostState | undefined): void {
-    if (this.#changes.length >= MAX_CHANGES_PER_WRITE || deepEqual(row && toState(row), put))
+    if (
+      this.#changes.length >= MAX_CHANGES_PER_WRITE ||
+      deepEqual(row && omitStoreMetadata(row), put)
+    )
       return;
     const change = { table: "certificates", seen: row?.modifyIndex ?? 0 } as const;
     if (put !== undefined) this.#changes.push({ ...change, put });
@@ -225,9 +230,4 @@ function hasOwnProblem(state: HostState): boolean {
 
 function isRenewal({ firstIssue }: HostState): boolean {
   return firstIssue !== undefined;
-}
-
-function toState(row: CertificateRow): HostState {
-  const { createIndex: _a, modifyIndex: _b, createdAt: _c, updatedAt: _d, ...state } = row;
-  return state;
 }

@@ -8,7 +8,7 @@ import {
 import type { Activity } from "../../../lib/util/activity.ts";
 import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
 import { isQuotaError, KvorumError, wrapError } from "../../../lib/util/errors.ts";
-import { estimateSize } from "../../../lib/util/estimate-size.ts";
+import { splitBySize } from "../../../lib/util/split-by-size.ts";
 import type { BatchWriteConflict } from "../../../model/index.ts";
 import { WORKLOAD_TABLES, type WorkloadChange } from "../../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../../server/index.ts";
@@ -362,16 +362,6 @@ function* listPieces(batch: ChangeBatch): Generator<readonly WorkloadChange[]> {
   yield* splitChanges(changes.filter((each) => !charges.includes(each) && !isUnpaid(each)));
 }
 
-function* splitChanges(changes: readonly WorkloadChange[]): Generator<readonly WorkloadChange[]> {
-  let piece: WorkloadChange[] = [];
-  let bytes = 0;
-  for (const change of changes) {
-    piece.push(change);
-    bytes += estimateSize(change);
-    if (piece.length < MAX_CHANGES_PER_WRITE && bytes < MAX_BYTES_PER_WRITE) continue;
-    yield piece;
-    piece = [];
-    bytes = 0;
-  }
-  if (piece.length > 0) yield piece;
+function splitChanges(changes: readonly WorkloadChange[]): Generator<readonly WorkloadChange[]> {
+  return splitBySize(changes, MAX_BYTES_PER_WRITE, MAX_CHANGES_PER_WRITE);
 }

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import type { TreeView } from "../../../lib/util/collections/cow-tree.ts";
+import { isRecord, sortKeys } from "../../../lib/util/objects.ts";
 import { listDefinitions, type ResourceRow } from "../../../model/index.ts";
 import {
   type Condition,
@@ -40,9 +41,7 @@ export function hashValue(value: unknown): string {
 /** Encodes a value with sorted keys, so that equal values have the same text. */
 export function toCanonicalJson(value: unknown): string {
   return JSON.stringify(value, (_key, field: unknown) =>
-    typeof field === "object" && field !== null && !Array.isArray(field)
-      ? Object.fromEntries(Object.entries(field).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : field,
+    isRecord(field) ? sortKeys(field) : field,
   );
 }
 

@@ -16,6 +16,7 @@ import {
   type ServiceSpec,
   type ServiceVersionSummary,
   type ServiceVolume,
+  STACK_NAMESPACE_LABEL,
   type VersionedSpec,
   type WorkloadQuery,
 } from "../../../model/workload/index.ts";
@@ -29,7 +30,6 @@ import { getImage, getImageName } from "./service-image.ts";
 import { describeServiceKeys } from "./service-keys.ts";
 import { getServiceStatus } from "./task-counts.ts";
 
-const STACK_LABEL = "com.docker.stack.namespace";
 /** Maximum number of nodes listed for one volume. */
 const MAX_VOLUME_NODES = 10;
 
@@ -109,7 +109,7 @@ export function describeOwner({
 }: Pick<ServiceSpec, "Owner" | "Namespace" | "Labels">): ServiceOwner {
   if (owner !== undefined)
     return { FrontEnd: owner.FrontEnd, Kind: owner.Kind, Name: owner.Name, Namespace };
-  const stack = Labels[STACK_LABEL] ?? "";
+  const stack = Labels[STACK_NAMESPACE_LABEL] ?? "";
   return { FrontEnd: "docker", Kind: stack === "" ? "" : "stack", Name: stack, Namespace };
 }
 

@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { DnsLocalStateReader, DnsOptions } from "../../../../src/api/dns/index.ts";
+import type { DnsOptions } from "../../../../src/api/dns/index.ts";
 import { SHORT_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
 import { SharedLookups } from "../../../../src/api/dns/shared-lookups.ts";
-import { MAX_SMALL_LOOKUP_ROWS, type MethodRequest } from "../../../../src/model/index.ts";
+import {
+  type LocalStateReader,
+  MAX_SMALL_LOOKUP_ROWS,
+  type MethodRequest,
+} from "../../../../src/model/index.ts";
 import { queryDns } from "../../../support/dns/client.ts";
 import { buildInstances, TestDns } from "../../../support/dns/servers.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -15,7 +19,7 @@ const CACHED = buildInstances("web", 3);
 /**
  * Returns a fake local state with one instance per service and the specified leader contact age.
  */
-function state(lastContactMs: number): DnsLocalStateReader & { reads: number } {
+function state(lastContactMs: number): LocalStateReader & { reads: number } {
   return {
     reads: 0,
     read(_method, _request) {

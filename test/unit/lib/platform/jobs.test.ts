@@ -32,7 +32,6 @@ describe("a supervised job", () => {
     assert.deepEqual(getFaultAt(30_000), FAILING);
     assert.equal(await job.run(() => 7), 7);
     assert.equal(getFaultAt(900_000), undefined);
-    assert.equal(job.getStatus().successAgeMs, 870_000);
   });
 
   it("is overdue two minutes after a handled failure that is not retried", async () => {

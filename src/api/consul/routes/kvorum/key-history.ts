@@ -8,7 +8,7 @@ import {
   bytesToByteString,
   utf8ToByteString,
 } from "../../../../lib/util/byte-string.ts";
-import { formatDurationMs } from "../../../../lib/util/duration.ts";
+import { convertDaysToHours, formatDurationMs } from "../../../../lib/util/duration.ts";
 import { quoteGoBytes } from "../../../../lib/util/encoding/go-quote.ts";
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { type JsonObject, type JsonValue, writeJson } from "../../../../lib/util/json.ts";
@@ -335,8 +335,7 @@ function parsePoint(text: string): HistoryPoint | undefined {
 
 /** Parses a duration that may begin with days. */
 function parseAgeMs(text: string, problem: string): number {
-  const age = text.replace(/^([\d.]+)d/, (_, days: string) => `${Number(days) * 24}h`);
-  return parseDurationParamMs(age, problem);
+  return parseDurationParamMs(convertDaysToHours(text), problem);
 }
 
 function parseLimits({ query }: HttpApiRequest): RetentionLimits {

@@ -1,3 +1,5 @@
+import { parseIpBytes } from "../../../../lib/util/net/ip.ts";
+
 /** Name of the Docker network driver and of its plugin socket. */
 export const OVERLAY_DRIVER = "kvorum";
 /**
@@ -66,9 +68,5 @@ export function deriveBridgeMacAddress(vxlanId: number): string {
 
 /** Returns the last 32 bits of an IPv6 address, which are the bits that vary within a subnet. */
 function getIpv6LowBytes(address: string): readonly number[] {
-  const [before = "", after] = address.split("::");
-  const groups = (text: string): readonly number[] =>
-    text === "" ? [] : text.split(":").map((group) => Number.parseInt(group, 16));
-  const [low = 0, high = 0] = [...(after === undefined ? groups(before) : groups(after))].reverse();
-  return [high >> 8, high & 0xff, low >> 8, low & 0xff];
+  return [...(parseIpBytes(address) ?? Buffer.alloc(4)).subarray(-4)];
 }

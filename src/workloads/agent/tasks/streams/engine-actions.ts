@@ -9,13 +9,13 @@ import {
   awaitsClient,
   type EngineAction,
   type ImageSummary,
+  isEndedState,
   type PathStat,
   type ProcessList,
 } from "../../../../model/workload/index.ts";
 import type { ClientGate } from "../client-gate.ts";
 import type { ContainerState } from "../docker/container-state.ts";
 import { inspectContainer } from "../docker/operations.ts";
-import { isTerminalTaskState } from "../steps.ts";
 import { attachToContainer, createExec } from "./container.ts";
 import {
   type ContainerStreamTarget,
@@ -87,7 +87,7 @@ export async function startEngineAction(
     }
     default:
       // The node erases these files when the task ends, and the engine then cannot mount them.
-      if (isTerminalTaskState(task.status.state) && (spec.Secrets?.length || spec.Configs?.length))
+      if (isEndedState(task.status.state) && (spec.Secrets?.length || spec.Configs?.length))
         throw new BadRequestError(
           "Start the service first: it is stopped, and has secrets or configs",
         );
@@ -160,7 +160,7 @@ async function runAttached(
       const { state, error } = source.findContainer().task.status;
       const container = await inspectContainer(engine, dockerName);
       if (container !== undefined && isMet(container)) return;
-      if (isTerminalTaskState(state)) throw new BadRequestError(error || "The task was stopped");
+      if (isEndedState(state)) throw new BadRequestError(error || "The task was stopped");
       await sleepUnlessAborted(source.clock, START_POLL_MS, signal);
       if (signal.aborted) throw new BadRequestError("The client has disconnected");
     }

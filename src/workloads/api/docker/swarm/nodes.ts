@@ -7,7 +7,6 @@ import {
   type NodeSpec,
 } from "../../../../model/workload/index.ts";
 import {
-  createBadRequestError,
   findNode,
   getManagerMembership,
   getNodeHostname,
@@ -24,7 +23,7 @@ import {
 } from "./filters.ts";
 import { omitZeroValues, serializeObjectMeta } from "./json/common.ts";
 import { respondWithList } from "./list.ts";
-import { parseLenientBoolParam, parseVersionParam } from "./query.ts";
+import { parseEnum, parseLenientBoolParam, parseVersionParam } from "./query.ts";
 import {
   buildResponse,
   buildUpdateResponse,
@@ -114,17 +113,6 @@ export const updateNode: SwarmWriteHandler = async (call) => {
   await call.control("Node.Update", { target: call.id, version, spec });
   return buildUpdateResponse(warnings);
 };
-
-function parseEnum<W extends string>(
-  words: readonly W[],
-  input: string | undefined,
-  what: string,
-): W {
-  const word = words.find((known) => known === input?.toLowerCase());
-  if (word === undefined)
-    throw createBadRequestError(`invalid ${what}: ${JSON.stringify(input ?? "")}`);
-  return word;
-}
 
 /** `DELETE /nodes/{id}` */
 export const removeNode: SwarmWriteHandler = async (call) => {

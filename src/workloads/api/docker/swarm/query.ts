@@ -38,3 +38,15 @@ export function parseVersionParam({ query }: RoutedRequest, what: string): numbe
     );
   return Number(text);
 }
+
+/** Returns the word that matches the input, ignoring case. Throws a bad request error if none does. */
+export function parseEnum<W extends string>(
+  words: readonly W[],
+  input: string | undefined,
+  what: string,
+): W {
+  const word = words.find((known) => known === input?.toLowerCase());
+  if (word === undefined)
+    throw createBadRequestError(`invalid ${what}: ${JSON.stringify(input ?? "")}`);
+  return word;
+}

@@ -8,7 +8,7 @@ import {
 import { isTaskLive, planComposeDown } from "../../../api/compose/index.ts";
 import { DRY_RUN_FLAG, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 import { waitForLocalNetworks, waitForRemoval } from "./removal.ts";
-import { setRunState, splitIntoWaves } from "./run-state.ts";
+import { setRunState, splitIntoWaves, TIMEOUT_FLAG } from "./run-state.ts";
 import { selectServices } from "./selection.ts";
 import { pollNamespace } from "./wait.ts";
 import { printChanges, sendApplyRequest } from "./workload-api.ts";
@@ -35,12 +35,7 @@ export const composeDownCommand: DockerCommand = {
       kind: "string",
       help: "Not supported; run `docker image rm` on the nodes instead",
     },
-    {
-      name: "timeout",
-      short: "t",
-      kind: "int",
-      help: "Seconds before a container is killed, instead of its stop_grace_period",
-    },
+    TIMEOUT_FLAG,
   ],
   async execute(call) {
     const { api, args, flags, terminal } = call;

@@ -39,7 +39,7 @@ import { findStrandedServices } from "./stranded.ts";
 import { checkDependencies, waitForServices } from "./wait.ts";
 import { callWorkloadApi, printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
 
-const TIMEOUT_FLAG: DockerFlag = {
+export const TIMEOUT_FLAG: DockerFlag = {
   name: "timeout",
   short: "t",
   kind: "int",

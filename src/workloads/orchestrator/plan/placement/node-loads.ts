@@ -1,3 +1,4 @@
+import { addToCount } from "../../../../lib/util/collections/maps.ts";
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import {
   type GenericResource,
@@ -79,7 +80,7 @@ class CountedHost implements SchedulerNodeInfo {
     if (shouldTaskRun(task)) {
       this.tasks += sign;
       const byHost = this.#counts.get(task.serviceId) ?? new Map<SchedulerNodeInfo, number>();
-      addTo(byHost, this, sign);
+      addToCount(byHost, this, sign);
       if (byHost.size === 0) this.#counts.delete(task.serviceId);
       else this.#counts.set(task.serviceId, byHost);
     }
@@ -91,7 +92,7 @@ class CountedHost implements SchedulerNodeInfo {
     for (const resource of task.genericResources) this.#addGeneric(resource, sign);
     for (const port of task.ports)
       if (port.PublishMode === "host")
-        for (const key of listHostPortClaims(port)) addTo(this.ports, key, sign);
+        for (const key of listHostPortClaims(port)) addToCount(this.ports, key, sign);
   }
 
   /** Updates the row of a task whose resource usage is unchanged. */
@@ -103,7 +104,7 @@ class CountedHost implements SchedulerNodeInfo {
     { DiscreteResourceSpec: amount, NamedResourceSpec: named }: GenericResource,
     sign: 1 | -1,
   ): void {
-    if (amount !== undefined) addTo(this.generic, amount.Kind, sign * amount.Value);
+    if (amount !== undefined) addToCount(this.generic, amount.Kind, sign * amount.Value);
     if (named === undefined) return;
     const name = `${named.Kind}=${named.Value}`;
     if (sign > 0) this.named.add(name);
@@ -220,10 +221,4 @@ const ASSIGNED = getTaskStateRank("assigned");
  */
 export function isTaskScheduled({ nodeId, status }: TaskRow): boolean {
   return nodeId !== "" && getTaskStateRank(status.state) >= ASSIGNED;
-}
-
-function addTo<Key>(counts: Map<Key, number>, key: Key, amount: number): void {
-  const count = (counts.get(key) ?? 0) + amount;
-  if (count === 0) counts.delete(key);
-  else counts.set(key, count);
 }

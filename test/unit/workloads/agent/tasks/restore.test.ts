@@ -3,14 +3,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import {
+  isEndedState,
   isTaskReady,
   listTaskFailures,
   type TaskRow,
 } from "../../../../../src/model/workload/index.ts";
-import {
-  isShutdownDesired,
-  isTerminalTaskState,
-} from "../../../../../src/workloads/agent/tasks/steps.ts";
+import { isShutdownDesired } from "../../../../../src/workloads/agent/tasks/steps.ts";
 import { SimRandom } from "../../../../sim/engine/random.ts";
 import { IS_LINUX } from "../../../../support/missing.ts";
 import { createTempDirectory, isAlive, removeDirectory } from "../../../../support/processes.ts";
@@ -90,7 +88,7 @@ function untilSettled(ended: ReadonlySet<string> = new Set()): Promise<unknown> 
       const shouldRun = !isShutdownDesired(row.desiredState) && !ended.has(row.id);
       const facts = [
         isTaskReady(row),
-        !isTerminalTaskState(row.status.state),
+        !isEndedState(row.status.state),
         isRunning(row),
         !shouldRun ? false : node.registered.has(row.id),
       ];

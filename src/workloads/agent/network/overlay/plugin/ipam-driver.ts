@@ -1,6 +1,5 @@
 import { BadRequestError } from "../../../../../lib/util/errors.ts";
-import { asJsonObject } from "../../../../../lib/util/json.ts";
-import { getStringField } from "./network-driver.ts";
+import { asJsonObject, asString } from "../../../../../lib/util/json.ts";
 import type { PluginHandlers } from "./server.ts";
 
 const GATEWAY = "com.docker.network.gateway";
@@ -26,16 +25,16 @@ export function createIpamDriver(source: IpamBackend): PluginHandlers {
   return {
     "IpamDriver.RequestPool": (request) => {
       const options = asJsonObject(request["Options"]);
-      const pool = getStringField(request, "Pool");
-      const id = getStringField(options, "id");
+      const pool = asString(request["Pool"]);
+      const id = asString(options["id"]);
       if (id === "" || pool === "")
         throw new BadRequestError("this IPAM driver supports only cluster networks");
       return { PoolID: `${id} ${pool}`, Pool: pool, Data: {} };
     },
     "IpamDriver.ReleasePool": () => ({}),
     "IpamDriver.RequestAddress": async (request) => {
-      const [id = "", pool = ""] = getStringField(request, "PoolID").split(" ");
-      const address = getStringField(request, "Address");
+      const [id = "", pool = ""] = asString(request["PoolID"]).split(" ");
+      const address = asString(request["Address"]);
       const options = asJsonObject(request["Options"]);
       const isGateway = options["RequestAddressType"] === GATEWAY;
       if (isGateway) gateways.add(address);
@@ -48,8 +47,8 @@ export function createIpamDriver(source: IpamBackend): PluginHandlers {
       };
     },
     "IpamDriver.ReleaseAddress": async (request) => {
-      const [id = ""] = getStringField(request, "PoolID").split(" ");
-      const address = getStringField(request, "Address");
+      const [id = ""] = asString(request["PoolID"]).split(" ");
+      const address = asString(request["Address"]);
       if (!gateways.has(address)) await source.release(id, address);
       return {};
     },

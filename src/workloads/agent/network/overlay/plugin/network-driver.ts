@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../../../../lib/util/errors.ts";
-import { asJsonObject, type JsonObject } from "../../../../../lib/util/json.ts";
+import { asJsonObject, asString } from "../../../../../lib/util/json.ts";
 import { containsAddress, parseCidr } from "../../../../../lib/util/net/subnet.ts";
 import type { EngineNetwork } from "../engine-network.ts";
 import { parseEngineNetwork } from "../engine-network.ts";
@@ -34,21 +34,21 @@ export function createNetworkDriver(host: NetworkDriverBackend): PluginHandlers 
   const endpoints = new Map<string, readonly string[]>();
   return {
     "NetworkDriver.CreateNetwork": async (request) => {
-      await host.created(getStringField(request, "NetworkID"), parseEngineNetwork(request));
+      await host.created(asString(request["NetworkID"]), parseEngineNetwork(request));
       return {};
     },
     "NetworkDriver.DeleteNetwork": async (request) => {
-      await host.deleted(getStringField(request, "NetworkID"));
+      await host.deleted(asString(request["NetworkID"]));
       return {};
     },
     "NetworkDriver.CreateEndpoint": (request) => {
       const requested = asJsonObject(request["Interface"]);
       const addresses = ["Address", "AddressIPv6"]
-        .map((name) => getStringField(requested, name).split("/")[0] ?? "")
+        .map((name) => asString(requested[name]).split("/")[0] ?? "")
         .filter((address) => address !== "");
-      endpoints.set(getStringField(request, "EndpointID"), addresses);
+      endpoints.set(asString(request["EndpointID"]), addresses);
       const mac = deriveContainerMac(addresses);
-      const wanted = getStringField(requested, "MacAddress").toLowerCase();
+      const wanted = asString(requested["MacAddress"]).toLowerCase();
       if (wanted === "") return { Interface: { MacAddress: mac } };
       // Other nodes derive the MAC address from the IP address, so it cannot be overridden.
       if (wanted !== mac)
@@ -58,9 +58,9 @@ export function createNetworkDriver(host: NetworkDriverBackend): PluginHandlers 
       return {};
     },
     "NetworkDriver.Join": async (request) => {
-      const endpointId = getStringField(request, "EndpointID");
+      const endpointId = asString(request["EndpointID"]);
       const { device, subnets } = await host.joins(
-        getStringField(request, "NetworkID"),
+        asString(request["NetworkID"]),
         endpointId,
         endpoints.get(endpointId) ?? [],
       );
@@ -85,12 +85,12 @@ export function createNetworkDriver(host: NetworkDriverBackend): PluginHandlers 
       };
     },
     "NetworkDriver.Leave": async (request) => {
-      await host.leaves(getStringField(request, "EndpointID"));
+      await host.leaves(asString(request["EndpointID"]));
       return {};
     },
     "NetworkDriver.DeleteEndpoint": async (request) => {
-      endpoints.delete(getStringField(request, "EndpointID"));
-      await host.leaves(getStringField(request, "EndpointID"));
+      endpoints.delete(asString(request["EndpointID"]));
+      await host.leaves(asString(request["EndpointID"]));
       return {};
     },
     "NetworkDriver.EndpointOperInfo": () => ({ Value: {} }),
@@ -99,9 +99,4 @@ export function createNetworkDriver(host: NetworkDriverBackend): PluginHandlers 
     "NetworkDriver.DiscoverNew": () => ({}),
     "NetworkDriver.DiscoverDelete": () => ({}),
   };
-}
-
-export function getStringField(request: JsonObject, name: string): string {
-  const value = request[name];
-  return typeof value === "string" ? value : "";
 }

@@ -16,6 +16,7 @@ import {
   type UpdateConfig,
 } from "../../../../../model/workload/index.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
+import { parseEnum } from "../query.ts";
 import type {
   ContainerSpecInput,
   MountInput,
@@ -273,10 +274,4 @@ function normalizePrivileges({
     }),
     ...(NoNewPrivileges === true && { NoNewPrivileges }),
   };
-}
-
-function parseEnum<W extends string>(words: readonly W[], input: string, what: string): W {
-  const word = words.find((known) => known === input.toLowerCase());
-  if (word === undefined) throw createBadRequestError(`invalid ${what}: "${input}"`);
-  return word;
 }

@@ -1,6 +1,6 @@
 import { deepEqual } from "../../../../../lib/util/deep-equal.ts";
 import type { JsonValue } from "../../../../../lib/util/json.ts";
-import { isRecord } from "../../../../../lib/util/objects.ts";
+import { getOwnEntry, isRecord } from "../../../../../lib/util/objects.ts";
 import {
   type ContainerSpec,
   parseDeliveredImage,
@@ -111,8 +111,6 @@ function parseRollbackTarget({ query }: SwarmWriteContext): "previous" | number 
   return Number(text);
 }
 
-type Fields = Readonly<Record<string, unknown>>;
-
 /**
  * Applies a Docker client's update to a service spec. Fields and mounts that the client's API
  * version cannot represent are preserved.
@@ -164,10 +162,12 @@ function merge(stored: unknown, visible: unknown, edited: unknown): unknown {
     return stored.length === visible.length ? mergeItems(stored, visible, edited) : edited;
   if (!isRecord(stored) || !isRecord(visible) || !isRecord(edited)) return edited;
   const names = new Set([...Object.keys(edited), ...Object.keys(stored)]);
-  const get = (fields: Fields, name: string): unknown =>
-    Object.hasOwn(fields, name) ? fields[name] : undefined;
   const entries = [...names].map(
-    (name) => [name, merge(get(stored, name), get(visible, name), get(edited, name))] as const,
+    (name) =>
+      [
+        name,
+        merge(getOwnEntry(stored, name), getOwnEntry(visible, name), getOwnEntry(edited, name)),
+      ] as const,
   );
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }

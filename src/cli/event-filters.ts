@@ -1,5 +1,15 @@
 import { Re2Pattern } from "../lib/util/re2-pattern.ts";
-import type { FlagSet } from "./flags.ts";
+import type { FlagSet, FlagSpec } from "./flags.ts";
+
+export const EVENT_FILTER_FLAGS: readonly FlagSpec[] = [
+  { name: "node", kind: "string", help: "Regular expression to filter by node name." },
+  { name: "service", kind: "string", help: "Regular expression to filter by service name." },
+  {
+    name: "tag",
+    kind: "string",
+    help: "Regular expression to filter by service tag. Requires -service.",
+  },
+];
 
 /**
  * Validates the `-node`, `-service` and `-tag` filters. Returns Consul's error message, or

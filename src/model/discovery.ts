@@ -91,3 +91,14 @@ export interface ResolvedPreparedQuery {
   readonly query: PreparedQuery;
   readonly instances: readonly InstanceWithChecks[];
 }
+
+/** The records of one name in a DNS zone. */
+export type ZoneRecords =
+  | { readonly kind: "missing" }
+  | { readonly kind: "alias"; readonly target: string }
+  | { readonly kind: "pointer"; readonly target: string }
+  | {
+      readonly kind: "records";
+      readonly addresses: readonly string[];
+      readonly services: readonly { readonly target: string; readonly port: number }[];
+    };

@@ -8,8 +8,8 @@ import { WebSocket } from "ws";
 import type { RunningServer } from "../../src/daemon/roles/index.ts";
 import { createCa, issueCertificate } from "../../src/lib/pki/index.ts";
 import { type AuditRecord, createRealPlatform } from "../../src/lib/platform/index.ts";
+import { getNestedField } from "../../src/lib/util/objects.ts";
 import { Scope } from "../../src/lib/util/scope.ts";
-import { getNestedField } from "../../src/model/kubernetes/schema/index.ts";
 import { KubernetesApiServer } from "../../src/workloads/api/kubernetes/index.ts";
 
 const ADMIN_TOKEN = "admin-token";

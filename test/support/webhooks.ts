@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
 import { createCa, issueCertificate } from "../../src/lib/pki/index.ts";
-import { getNestedField } from "../../src/model/kubernetes/schema/index.ts";
+import { getNestedField } from "../../src/lib/util/objects.ts";
 
 export const ADMISSION = "/apis/admissionregistration.k8s.io/v1";
 export const DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";

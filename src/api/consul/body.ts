@@ -8,8 +8,9 @@ import {
   parseJsonInSteps,
 } from "../../lib/util/encoding/json-parse.ts";
 import { checkJsonValueCount } from "../../lib/util/encoding/json-size.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
+import { type Schema, SchemaError } from "../../lib/util/schema.ts";
 import { type GoFieldDecoder, JsonDecodeError } from "../../model/index.ts";
 import { MAX_BODY_DRAIN_BYTES, MAX_JSON_BYTES } from "./limits.ts";
 import type { BodyLimits, RequestBodyRule } from "./route.ts";
@@ -150,4 +151,13 @@ export function drainRequestBody(request: IncomingMessage): void {
     size += chunk.length;
     if (size > MAX_BODY_DRAIN_BYTES) request.destroy();
   });
+}
+
+/** Validates a parsed body, which error messages call `name`. Throws `BadRequestError`. */
+export function decodeRequest<T>(schema: Schema<T>, body: unknown, name = "request"): T {
+  try {
+    return schema(body, name);
+  } catch (error) {
+    throw error instanceof SchemaError ? new BadRequestError(error.reason) : error;
+  }
 }

@@ -134,6 +134,17 @@ export function callBackend<M extends MethodName>(
   return context.backend.call(method, { ...fields, options } as MethodRequest<M>);
 }
 
+/** Like `callBackend`, but accepts pages, and cancels the call if the client disconnects. */
+export async function callPaged<M extends MethodName>(
+  call: HttpApiRequest,
+  context: RouteContext,
+  method: M,
+  fields: Omit<MethodRequest<M>, "options">,
+): Promise<MethodResponse<M>> {
+  const options = { ...parseWriteOptions(call, context), acceptsPages: true };
+  return context.backend.call(method, { ...fields, options } as MethodRequest<M>, call.onGone);
+}
+
 /** Sends a read to the backend. A blocking query is canceled if the client disconnects. */
 export async function readFromBackend<M extends MethodName>(
   call: HttpApiRequest,

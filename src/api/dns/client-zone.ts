@@ -1,3 +1,4 @@
+import type { ZoneRecords } from "../../model/index.ts";
 import { RCODE, RECORD_TYPE } from "./codes.ts";
 import type { DnsQuestion } from "./question.ts";
 import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";
@@ -11,17 +12,6 @@ import { truncateWorkloadReply } from "./truncate.ts";
  */
 const MAX_ALIASES = 8;
 const SRV_WEIGHT = 100;
-
-/** The records of one name in a zone. */
-type ZoneRecords =
-  | { readonly kind: "missing" }
-  | { readonly kind: "alias"; readonly target: string }
-  | { readonly kind: "pointer"; readonly target: string }
-  | {
-      readonly kind: "records";
-      readonly addresses: readonly string[];
-      readonly services: readonly { readonly target: string; readonly port: number }[];
-    };
 
 /** An additional zone for which the server is authoritative, such as `cluster.local`. */
 export interface AuthoritativeZone {

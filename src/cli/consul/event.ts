@@ -7,23 +7,14 @@ import {
   reportCommandError,
   withApiClient,
 } from "../command-helpers.ts";
-import { validateEventFilters } from "../event-filters.ts";
+import { EVENT_FILTER_FLAGS, validateEventFilters } from "../event-filters.ts";
 
 export const eventCommand: Command = {
   usage: "event [options] [payload]",
   argumentMessages: { formatTooMany: () => "Too many command line arguments.", showsHelp: true },
   help: "Fires a custom event to the agents of a datacenter. An event has a name and an optional payload. It is sent by gossip,\nso delivery is not guaranteed.",
   api: CLIENT_FLAGS,
-  flags: [
-    { name: "name", kind: "string", help: "Name of the event." },
-    { name: "node", kind: "string", help: "Regular expression to filter by node name." },
-    { name: "service", kind: "string", help: "Regular expression to filter by service name." },
-    {
-      name: "tag",
-      kind: "string",
-      help: "Regular expression to filter by service tag. Requires -service.",
-    },
-  ],
+  flags: [{ name: "name", kind: "string", help: "Name of the event." }, ...EVENT_FILTER_FLAGS],
   async run(flags, terminal) {
     const name = flags.string("name");
     if (name === "") return failWithUsage(terminal, eventCommand, "Event name must be specified");

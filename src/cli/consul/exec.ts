@@ -16,7 +16,7 @@ import {
   reportCommandError,
   withApiClient,
 } from "../command-helpers.ts";
-import { validateEventFilters } from "../event-filters.ts";
+import { EVENT_FILTER_FLAGS, validateEventFilters } from "../event-filters.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
 import { ExecProgressPrinter } from "./exec/progress.ts";
 import { watchJobResults } from "./exec/results.ts";
@@ -28,22 +28,16 @@ const DEFAULT_REPLICATION_NS = 200n * NS_PER_MS;
 const EVENT = "_rexec";
 
 const FLAGS: readonly FlagSpec[] = [
-  { name: "node", kind: "string", help: "Regular expression to filter by node name." },
+  ...EVENT_FILTER_FLAGS,
   {
     name: "prefix",
     kind: "string",
     help: "Key prefix under which the job and its results are stored. Defaults to _rexec.",
   },
-  { name: "service", kind: "string", help: "Regular expression to filter by service name." },
   {
     name: "shell",
     kind: "bool",
     help: "Runs the command in a shell on each node. Enabled by default.",
-  },
-  {
-    name: "tag",
-    kind: "string",
-    help: "Regular expression to filter by service tag. Requires -service.",
   },
   {
     name: "verbose",

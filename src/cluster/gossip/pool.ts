@@ -379,7 +379,6 @@ export class GossipPool implements GossipService {
         tombstoneTimeoutMs: 24 * HOUR_MS,
         reconnectIntervalMs: RECONNECT_INTERVAL_MS,
         retransmitMult: timing.retransmitMult,
-        gossipIntervalMs: timing.gossipIntervalMs,
         wrap: (message) => encodeMessage({ kind: "user", payload: encodeSerfMessage(message) }),
         decodeTags,
         matches: (filters) => matchesQueryFilters(filters, this.name, this.#tags),

@@ -1,3 +1,5 @@
+import { getNestedField } from "../../lib/util/objects.ts";
+
 /** A raw value from a configuration file. */
 export type SettingValue = string | number | boolean | readonly SettingValue[] | SettingsTree;
 export interface SettingsTree {
@@ -14,12 +16,7 @@ export function isSettingsTree(value: SettingValue | undefined): value is Settin
 
 /** Returns the value at a dotted key such as `ports.http`, or `undefined` if it is not set. */
 export function getSetting(settings: SettingsTree, path: string): SettingValue | undefined {
-  let here: SettingValue | undefined = settings;
-  for (const part of path.split(".")) {
-    if (!isSettingsTree(here)) return undefined;
-    here = Object.hasOwn(here, part) ? here[part] : undefined;
-  }
-  return here;
+  return getNestedField(settings, path) as SettingValue | undefined;
 }
 
 /** Builds a nested settings object from dotted keys and their values. */

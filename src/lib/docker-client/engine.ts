@@ -9,6 +9,7 @@ import {
   type Platform,
   waitForTimeSlice,
 } from "../platform/index.ts";
+import { isOlderApiVersion } from "../util/api-version.ts";
 import { parseJson } from "../util/encoding/json-parse.ts";
 import { KvorumError } from "../util/errors.ts";
 import { asJsonObjects, isJsonArray, isJsonObject, type JsonObject } from "../util/json.ts";
@@ -119,7 +120,7 @@ export class DockerClient implements Disposable {
 
   /** Reports whether the negotiated API version is at least `version`. */
   async supports(version: string): Promise<boolean> {
-    return !isOlder(await this.version(), version);
+    return !isOlderApiVersion(await this.version(), version);
   }
 
   /**
@@ -218,14 +219,16 @@ export class DockerClient implements Disposable {
     this.#isPodman = headers["libpod-api-version"] !== undefined;
     const maximum = String(headers["api-version"] ?? API_VERSION);
     this.#maximumVersion = maximum;
-    if (!isOlder(API_VERSION, maximum)) return maximum;
+    if (!isOlderApiVersion(API_VERSION, maximum)) return maximum;
     if (this.#minimumVersion === undefined) {
       const { body } = await this.#sendBuffered({ method: "GET", path: "/version", timeoutMs }, "");
       // A socket proxy may reject the request, so the body is not necessarily JSON.
       const [, minimum] = /"MinAPIVersion":\s*"(\d+\.\d+)"/.exec(body.toString("utf8")) ?? [];
       this.#minimumVersion = minimum ?? API_VERSION;
     }
-    return isOlder(API_VERSION, this.#minimumVersion) ? this.#minimumVersion : API_VERSION;
+    return isOlderApiVersion(API_VERSION, this.#minimumVersion)
+      ? this.#minimumVersion
+      : API_VERSION;
   }
 
   /**
@@ -293,10 +296,4 @@ function toSendOptions(
   prefix: string,
 ): Omit<EngineRequest, "isPooled" | "signal"> {
   return { method, path: prefix + path, headers: headers ?? {}, body };
-}
-
-function isOlder(one: string, other: string): boolean {
-  const [major = 0, minor = 0] = one.split(".").map(Number);
-  const [otherMajor = 0, otherMinor = 0] = other.split(".").map(Number);
-  return major < otherMajor || (major === otherMajor && minor < otherMinor);
 }

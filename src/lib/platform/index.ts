@@ -153,3 +153,5 @@ export { getDelayUntilNextPeriodMs, RecurringTask } from "./time/recurring.ts";
 export { InterruptibleSleeper, sleepUnlessAborted, waitAtMost } from "./time/sleep.ts";
 export { computeWorkingSetBytes } from "./usage/cgroup.ts";
 export type * from "./usage/interfaces.ts";
+
+export { readKernelFile } from "./usage/kernel-files.ts";

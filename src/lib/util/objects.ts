@@ -19,6 +19,13 @@ export function getOwnEntry<T>(
   return map !== undefined && Object.hasOwn(map, key) ? map[key] : undefined;
 }
 
+/** Returns the value at a dotted path such as `spec.nodeName`, or `undefined`. */
+export function getNestedField(value: unknown, path: string): unknown {
+  return path
+    .split(".")
+    .reduce((at, key) => (isRecord(at) && Object.hasOwn(at, key) ? at[key] : undefined), value);
+}
+
 /** Returns a copy of an object without the fields whose value is `undefined`. */
 export function omitUndefined<T>(
   fields: Readonly<Record<string, T | undefined>>,

@@ -44,11 +44,11 @@ class Parser {
   }
 
   #or(depth: number): FilterExpression | undefined {
-    return this.#chain("or", depth, () => this.#and(depth));
+    return this.#chain("or", () => this.#and(depth));
   }
 
   #and(depth: number): FilterExpression | undefined {
-    return this.#chain("and", depth, () => this.#not(depth));
+    return this.#chain("and", () => this.#not(depth));
   }
 
   /**
@@ -57,13 +57,8 @@ class Parser {
    */
   #chain(
     word: "and" | "or",
-    depth: number,
     operand: () => FilterExpression | undefined,
   ): FilterExpression | undefined {
-    if (depth > MAX_FILTER_DEPTH)
-      throw new FilterSyntaxError(
-        `the expression is nested more than ${MAX_FILTER_DEPTH} levels deep`,
-      );
     const first = operand();
     if (first === undefined) return undefined;
     const all = [first];

@@ -136,7 +136,6 @@ export interface Lease extends KubeObject<"Lease"> {
   readonly spec?: {
     readonly holderIdentity?: string;
     readonly leaseDurationSeconds?: number;
-    readonly renewTime?: string;
   };
 }
 

@@ -413,6 +413,11 @@ export type TaskState = (typeof TASK_STATES)[number];
 
 const ENDED_STATES = new Set(TASK_STATES.slice(TASK_STATES.indexOf("running") + 1));
 
+/** Returns whether `state` comes after `other` in the task lifecycle. */
+export function isLaterTaskState(state: TaskState, other: TaskState): boolean {
+  return TASK_STATES.indexOf(state) > TASK_STATES.indexOf(other);
+}
+
 /** Reports whether a state comes after `running` in the lifecycle. */
 export function isEndedState(state: TaskState): boolean {
   return ENDED_STATES.has(state);

@@ -1,5 +1,6 @@
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { withDefaultToken } from "../../daemon/roles/index.ts";
+import { onAbort } from "../../lib/util/async/abort.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   DEFAULT_READ_OPTIONS,
@@ -176,9 +177,8 @@ async function waitForTableIndex(
   { minIndex, maxWaitMs, signal }: IndexWaitOptions,
 ): Promise<number> {
   const options = { ...DEFAULT_READ_OPTIONS, minIndex, maxWaitMs } as const;
-  const { meta } = await backend.call(METHODS[table], { indexOnly: true, options }, (cancel) => {
-    if (signal.aborted) cancel();
-    else signal.addEventListener("abort", cancel, { once: true });
-  });
+  const { meta } = await backend.call(METHODS[table], { indexOnly: true, options }, (cancel) =>
+    onAbort(signal, cancel),
+  );
   return meta.index;
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { getNestedField } from "../../../src/model/kubernetes/schema/index.ts";
+import { getNestedField } from "../../../src/lib/util/objects.ts";
 import { buildPodSpec, CORE, TestApi } from "../../support/kubernetes-api.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";

@@ -111,3 +111,10 @@ export async function readConditions(
 export function limitWait(options: ReadOptions): ReadOptions {
   return { ...options, maxWaitMs: Math.min(options.maxWaitMs, MAX_CONDITION_WAIT_MS) };
 }
+
+/** Derives a status from task counts. */
+export function getCountStatus(running: number, wanted = 1): UiRowHealthStatus {
+  if (wanted === 0) return "none";
+  if (running === 0) return "critical";
+  return running < wanted ? "warning" : "passing";
+}

@@ -13,6 +13,7 @@ import type { RouteContext } from "../route.ts";
 import { readCatalogServiceRows } from "./catalog.ts";
 import {
   forEachRow,
+  getCountStatus,
   readConditions,
   toJsonValue,
   type UiListHandler,
@@ -115,13 +116,11 @@ function addWorkload(registered: UiListRow | undefined, workload: Workload): UiL
 function getStatus(workload: Workload, registered: UiListRow | undefined): UiRowHealthStatus {
   const { condition, problem } = workload;
   if (condition !== undefined) return CONDITION_STATUSES[condition];
-  const statuses = [registered?.status, problem?.Severity, getReplicaStatus(workload)];
+  const statuses = [
+    registered?.status,
+    problem?.Severity,
+    getCountStatus(workload.running, workload.desired ?? 0),
+  ];
   const ranked = ["critical", "warning", "passing"] as const;
   return ranked.find((each) => statuses.includes(each)) ?? "none";
-}
-
-function getReplicaStatus({ running, desired }: Workload): UiRowHealthStatus {
-  if (desired === null || desired === 0) return "none";
-  if (running === 0) return "critical";
-  return running < desired ? "warning" : "passing";
 }

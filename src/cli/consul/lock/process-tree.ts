@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import {
   hasProcFileSystem,
   listProcesses,
+  readKernelFile,
   realClock,
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
@@ -35,13 +36,9 @@ export async function stopProcessTree(root: number, graceMs: number): Promise<vo
 export function findProcessesWithVariable(variable: string): readonly number[] {
   if (variable === "" || !hasProcFileSystem()) return [];
   const pids = readdirSync("/proc").map(Number).filter(Number.isInteger);
-  return pids.filter((pid) => {
-    try {
-      return readFileSync(`/proc/${pid}/environ`, "latin1").split("\0").includes(variable);
-    } catch {
-      return false; // The process has exited or belongs to another user.
-    }
-  });
+  return pids.filter((pid) =>
+    readKernelFile(`/proc/${pid}/environ`).split("\0").includes(variable),
+  );
 }
 
 /** Lists the tree's running processes. Those in `known` still belong to it as orphans. */
@@ -60,15 +57,11 @@ async function findMembers(root: number, known: readonly number[]): Promise<read
 
 function readRunningProcess(name: string): ProcessEntry | undefined {
   if (!/^\d+$/.test(name)) return undefined;
-  try {
-    const text = readFileSync(`/proc/${name}/stat`, "latin1");
-    // The command name, in parentheses, can contain any character.
-    const [state, parent, , session] = text.slice(text.lastIndexOf(")") + 2).split(" ", 4);
-    if (state === "Z") return undefined;
-    return { pid: Number(name), parent: Number(parent), session: Number(session) };
-  } catch {
-    return undefined; // The process has exited.
-  }
+  const text = readKernelFile(`/proc/${name}/stat`);
+  // The command name, in parentheses, can contain any character.
+  const [state, parent, , session] = text.slice(text.lastIndexOf(")") + 2).split(" ", 4);
+  if (text === "" || state === "Z") return undefined;
+  return { pid: Number(name), parent: Number(parent), session: Number(session) };
 }
 
 /** Returns false if the process has exited or belongs to another user. */

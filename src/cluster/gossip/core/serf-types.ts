@@ -35,7 +35,6 @@ export interface SerfOptions {
    */
   readonly reconnectIntervalMs: number;
   readonly retransmitMult: number;
-  readonly gossipIntervalMs: number;
   readonly random: (below: number) => number;
   /** Encodes a Serf message as a memberlist user message. */
   readonly wrap: (message: SerfMessage) => Uint8Array;

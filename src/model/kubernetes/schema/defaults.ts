@@ -1,13 +1,7 @@
-import { isRecord } from "../../../lib/util/objects.ts";
+import { getNestedField, isRecord } from "../../../lib/util/objects.ts";
 import { DEFAULT_HPA_METRIC } from "../index.ts";
 import { decodeObject } from "./decode.ts";
-import {
-  getNestedField,
-  omitFields,
-  toArrayOrEmpty,
-  toObjectOrEmpty,
-  type UnstructuredObject,
-} from "./fields.ts";
+import { omitFields, toArrayOrEmpty, toObjectOrEmpty, type UnstructuredObject } from "./fields.ts";
 import { getChildType, type StructType, type ValueType } from "./table.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { isRecord, listValues } from "../../../lib/util/objects.ts";
+import { getNestedField, isRecord, listValues } from "../../../lib/util/objects.ts";
 
 /** A JSON object whose keys may be user-chosen. */
 export type UnstructuredObject = Readonly<Record<string, unknown>>;
@@ -11,13 +11,6 @@ export function toObjectOrEmpty(value: unknown): UnstructuredObject {
 /** Returns the value if it is an array, and an empty array otherwise. */
 export function toArrayOrEmpty(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
-}
-
-/** Returns the value at a dotted path such as `spec.nodeName`, or `undefined`. */
-export function getNestedField(value: unknown, path: string): unknown {
-  return path
-    .split(".")
-    .reduce((at, key) => (isRecord(at) && Object.hasOwn(at, key) ? at[key] : undefined), value);
 }
 
 /** Returns a copy of an object with a value at a dotted path. Adds the missing parents. */

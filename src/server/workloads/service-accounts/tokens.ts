@@ -5,7 +5,7 @@ import {
   parseTime,
   type ServiceAccount,
 } from "../../../model/kubernetes/index.ts";
-import { isEndedState, TASK_STATES, type TaskState } from "../../../model/workload/index.ts";
+import { isEndedState, isLaterTaskState } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../state/index.ts";
 import { API_AUDIENCE, type SigningKey, TOKEN_ISSUER } from "./jwt.ts";
 import { buildUser, formatAccountName, type UserInfo } from "./users.ts";
@@ -150,7 +150,7 @@ function findBoundUser(
   if (taskId !== undefined && (task === undefined || isEndedState(task.status.state)))
     return undefined;
   // A stopping task keeps its token for the grace period, unless its pod was deleted by force.
-  const isWanted = task !== undefined && !isAfter(task.desiredState, "complete");
+  const isWanted = task !== undefined && !isLaterTaskState(task.desiredState, "complete");
   if (pod !== undefined && !isWanted && !exists("Pod", pod)) return undefined;
   if (pod === undefined && node !== undefined && !exists("Node", node)) return undefined;
   if (secret !== undefined && !exists("Secret", secret)) return undefined;
@@ -187,8 +187,4 @@ function findSecretUser(
     account?.metadata.deletionTimestamp === undefined &&
     account?.metadata.uid === uid;
   return isCurrent ? { ...buildUser(formatAccountName(namespace, name)), uid } : undefined;
-}
-
-function isAfter(state: TaskState, other: TaskState): boolean {
-  return TASK_STATES.indexOf(state) > TASK_STATES.indexOf(other);
 }

@@ -4,6 +4,7 @@
 import { encodeError, quote } from "../../../model/index.ts";
 import {
   isEndedState,
+  isLaterTaskState,
   listContainers,
   listPersistentVolumes,
   type TaskRow,
@@ -11,7 +12,7 @@ import {
 } from "../../../model/workload/index.ts";
 import { explainExit } from "./errors.ts";
 import type { TaskOutcome } from "./outcomes.ts";
-import { isLaterTaskState, isShutdownDesired } from "./steps.ts";
+import { isShutdownDesired } from "./steps.ts";
 
 const ENDED_AFTER_BACKUP = "ended after the backup that was restored";
 export const RESTARTED_AFTER_RESTORE = "starting again after a restore";

@@ -1,4 +1,4 @@
-import { isEndedState, TASK_STATES, type TaskState } from "../../../model/workload/index.ts";
+import { isEndedState, isLaterTaskState, type TaskState } from "../../../model/workload/index.ts";
 
 /** A task's next action: a plain state transition, a driver operation, or waiting for a change. */
 export type TaskStep =
@@ -6,13 +6,6 @@ export type TaskStep =
   | { readonly kind: "work"; readonly work: DriverStep }
   | { readonly kind: "rest" };
 export type DriverStep = "prepare" | "start" | "await-end" | "stop";
-
-const ORDER = new Map(TASK_STATES.map((state, at) => [state, at]));
-
-/** Returns whether `state` comes after `other` in the task lifecycle. */
-export function isLaterTaskState(state: TaskState, other: TaskState): boolean {
-  return (ORDER.get(state) ?? 0) > (ORDER.get(other) ?? 0);
-}
 
 /** Returns whether the desired state requires the task to be stopped. */
 export function isShutdownDesired(desired: TaskState): boolean {

@@ -10,6 +10,7 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
   isEndedState,
+  isLaterTaskState,
   type NodeAssignments,
   type TaskRow,
   type TaskStatus,
@@ -41,7 +42,7 @@ import {
   RESTARTED_AFTER_RESTORE,
   sharesData,
 } from "./restored.ts";
-import { isLaterTaskState, isShutdownDesired } from "./steps.ts";
+import { isShutdownDesired } from "./steps.ts";
 import type { TaskRecordStore } from "./supervisor/record.ts";
 import type { VolumeRemover } from "./volume-remover.ts";
 

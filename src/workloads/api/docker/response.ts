@@ -1,9 +1,9 @@
 import type { ServerResponse } from "node:http";
 import { type Clock, type JsonStream, sendJsonStream } from "../../../lib/platform/index.ts";
+import { isOlderApiVersion } from "../../../lib/util/api-version.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import type { EngineResponse } from "../../../model/workload/index.ts";
 import type { ApiServerInfo } from "./node-engine.ts";
-import { isOlderApiVersion } from "./swarm/index.ts";
 
 /** The first API version with JSON error bodies. Earlier versions use plain text. */
 const JSON_ERRORS_VERSION = "1.24";

@@ -3,6 +3,7 @@ import { authorizeRecovery } from "../../../api/callers/index.ts";
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { type AuditRecord, formatAddress, onClientGone } from "../../../lib/platform/index.ts";
 import { markActivity } from "../../../lib/util/activity.ts";
+import { isOlderApiVersion } from "../../../lib/util/api-version.ts";
 import { parseJson, parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import {
   asJsonObject,
@@ -50,7 +51,7 @@ import {
   sendEngineResponse,
 } from "./response.ts";
 import { isContainerStartRequest, startContainer } from "./start-container.ts";
-import { findAuditedName, isOlderApiVersion } from "./swarm/index.ts";
+import { findAuditedName } from "./swarm/index.ts";
 import { type EngineRequestTarget, parseEngineRequestTarget } from "./target.ts";
 import { FALLBACK_SERVER_INFO, respondWithoutEngine } from "./without-engine.ts";
 

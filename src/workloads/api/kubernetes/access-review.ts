@@ -1,10 +1,11 @@
 // The virtual resources of `authentication.k8s.io` and `authorization.k8s.io`, which store nothing.
+
 import type { Context } from "koa";
+import { getNestedField } from "../../../lib/util/objects.ts";
 import { formatTime } from "../../../model/kubernetes/index.ts";
 import {
   createBadRequestError,
   decodeObject,
-  getNestedField,
   getSchemaForKind,
   StatusError,
   toArrayOrEmpty,

@@ -1,4 +1,5 @@
 import { sleepUnlessAborted, streamPages, TimeSlicer } from "../../../lib/platform/index.ts";
+import { getNestedField } from "../../../lib/util/objects.ts";
 import { collectPages, mapPages } from "../../../lib/util/page-stream.ts";
 import { splitBySize } from "../../../lib/util/split-by-size.ts";
 import { getResourceId, type ResourceDeleteOptions } from "../../../model/index.ts";
@@ -6,7 +7,6 @@ import { getResourceInfo } from "../../../model/kubernetes/index.ts";
 import {
   createBadRequestError,
   decodeObject,
-  getNestedField,
   getSchemaForKind,
   getStructType,
   StatusError,

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { inputQueue } from "../../../lib/platform/index.ts";
+import { getNestedField } from "../../../lib/util/objects.ts";
 import type { ResourceTarget } from "../../../model/index.ts";
 import { formatTime } from "../../../model/kubernetes/index.ts";
 import {
   createBadRequestError,
   createConflictError,
   decodeObject,
-  getNestedField,
   normalizeObject,
   StatusError,
   toObjectOrEmpty,

@@ -1,4 +1,4 @@
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getNestedField, getOwnEntry } from "../../../lib/util/objects.ts";
 import { collectPages } from "../../../lib/util/page-stream.ts";
 import type { NodeUsage, ResourceUsage, SampleTiming, TaskUsage } from "../../../model/index.ts";
 import {
@@ -6,11 +6,7 @@ import {
   formatTime,
   TASK_ID_ANNOTATION,
 } from "../../../model/kubernetes/index.ts";
-import {
-  getNestedField,
-  StatusError,
-  toArrayOrEmpty,
-} from "../../../model/kubernetes/schema/index.ts";
+import { StatusError, toArrayOrEmpty } from "../../../model/kubernetes/schema/index.ts";
 import { sendList } from "./list-response.ts";
 import { type ApiRequest, parseBoolQueryParam } from "./request.ts";
 import { createMethodNotAllowedError, createPathNotFoundError, parseRoute } from "./route.ts";

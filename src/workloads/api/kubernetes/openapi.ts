@@ -1,6 +1,7 @@
 import type { Context } from "koa";
 import { inputQueue } from "../../../lib/platform/index.ts";
 import type { TreeView } from "../../../lib/util/collections/cow-tree.ts";
+import { getNestedField } from "../../../lib/util/objects.ts";
 import type { ResourceRow } from "../../../model/index.ts";
 import {
   getResourceInfo,
@@ -8,7 +9,6 @@ import {
   splitApiVersion,
 } from "../../../model/kubernetes/index.ts";
 import {
-  getNestedField,
   getSchemaName,
   getVersionSchema,
   OBJECT_META_SCHEMA,

@@ -1,4 +1,4 @@
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getNestedField, getOwnEntry } from "../../../lib/util/objects.ts";
 import {
   type BuiltInKind,
   type CustomResourceDefinition,
@@ -7,7 +7,6 @@ import {
   type Kind,
 } from "../../../model/kubernetes/index.ts";
 import {
-  getNestedField,
   getSchemaForKind,
   type UnstructuredObject,
 } from "../../../model/kubernetes/schema/index.ts";

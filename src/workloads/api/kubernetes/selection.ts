@@ -1,4 +1,4 @@
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getNestedField, getOwnEntry } from "../../../lib/util/objects.ts";
 import type { ResourceTarget } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -8,7 +8,7 @@ import {
   matchesSelector,
   type SelectorRequirement,
 } from "../../../model/kubernetes/index.ts";
-import { createBadRequestError, getNestedField } from "../../../model/kubernetes/schema/index.ts";
+import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
 import type { ServedResource } from "./interfaces.ts";
 import type { ResourceRoute } from "./route.ts";
 

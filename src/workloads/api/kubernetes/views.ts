@@ -1,10 +1,10 @@
+import { getNestedField } from "../../../lib/util/objects.ts";
 import {
   formatSelector,
   type LabelSelector,
   NAMESPACE_FINALIZED_ANNOTATION,
 } from "../../../model/kubernetes/index.ts";
 import {
-  getNestedField,
   getSchemaForKind,
   omitFields,
   type StructType,

@@ -1,4 +1,5 @@
 import { inputQueue } from "../../../lib/platform/index.ts";
+import { getNestedField } from "../../../lib/util/objects.ts";
 import type { ResourceTarget } from "../../../model/index.ts";
 import { formatTime, getResourceInfo } from "../../../model/kubernetes/index.ts";
 import {
@@ -9,7 +10,6 @@ import {
   createInvalidObjectError,
   createNotFoundError,
   decodeObject,
-  getNestedField,
   normalizeObject,
   StatusError,
   toObjectOrEmpty,

@@ -1,5 +1,10 @@
 import { ROWS_PER_LIST_PAGE } from "../../../api/consul/limits.ts";
-import { callBackend, parseWriteOptions, WRITE_PARAMETERS } from "../../../api/consul/reads.ts";
+import {
+  callBackend,
+  callPaged,
+  parseWriteOptions,
+  WRITE_PARAMETERS,
+} from "../../../api/consul/reads.ts";
 import type { HttpApiRequest } from "../../../api/consul/request.ts";
 import { jsonResponse, type RouteResponse } from "../../../api/consul/responses/route-response.ts";
 import { pathParam, queryParam, type Route, type RouteContext } from "../../../api/consul/route.ts";
@@ -78,9 +83,8 @@ async function readApplication(
   context: RouteContext,
   includesObjects: boolean,
 ): Promise<ApplicationDetails> {
-  const options = { ...parseWriteOptions(call, context), acceptsPages: true };
-  const request = { target: call.name, includesObjects, options };
-  const result = await context.backend.call("Application.Describe", request, call.onGone);
+  const request = { target: call.name, includesObjects };
+  const result = await callPaged(call, context, "Application.Describe", request);
   return unwrapControlResult(await gatherPages("Application.Describe", result));
 }
 

@@ -1,5 +1,5 @@
 import { requirePermission } from "../../../api/consul/agent-acl.ts";
-import { createJsonBodyRule, decodeBody } from "../../../api/consul/body.ts";
+import { createJsonBodyRule, decodeBody, decodeRequest } from "../../../api/consul/body.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
@@ -23,7 +23,7 @@ import {
 } from "../../../lib/util/schema.ts";
 import { unwrapControlResult } from "../../../model/workload/index.ts";
 import type { ClusterClient, UploadedProject } from "../compose/index.ts";
-import { decodeApplyRequest, decodeRequest } from "./workload.ts";
+import { decodeApplyRequest } from "./workload.ts";
 
 interface ComposeRequest extends UploadedProject {
   readonly removeOrphans?: boolean;

@@ -1,4 +1,4 @@
-import { createJsonBodyRule, decodeBody } from "../../../api/consul/body.ts";
+import { createJsonBodyRule, decodeBody, decodeRequest } from "../../../api/consul/body.ts";
 import { callBackend, WRITE_PARAMETERS } from "../../../api/consul/reads.ts";
 import type { HttpApiRequest } from "../../../api/consul/request.ts";
 import { jsonResponse } from "../../../api/consul/responses/route-response.ts";
@@ -13,7 +13,6 @@ import {
   type StreamTransport,
   streamRequestSchema,
 } from "../../../model/workload/index.ts";
-import { decodeRequest } from "./workload.ts";
 
 interface OperationBody {
   readonly key: string;

@@ -1,4 +1,4 @@
-import { createJsonBodyRule, decodeBody } from "../../../api/consul/body.ts";
+import { createJsonBodyRule, decodeBody, decodeRequest } from "../../../api/consul/body.ts";
 import { HTTP_STATUS_BY_ERROR_CODE } from "../../../api/consul/errors.ts";
 import {
   callBackend,
@@ -19,7 +19,6 @@ import { type Clock, type JsonStream, runPageStep } from "../../../lib/platform/
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { type PageStream, prependPages } from "../../../lib/util/page-stream.ts";
-import { type Schema, SchemaError } from "../../../lib/util/schema.ts";
 import {
   type AgentClusterInventory,
   APPLY_BASIS_HEADER,
@@ -165,14 +164,6 @@ export const workloadRoutes: readonly Route[] = [
 /** Validates a request and adds the defaults of its specs. Throws `BadRequestError`. */
 export function decodeApplyRequest(body: unknown): ApplyRequest {
   return decodeRequest(applyRequestSchema, body);
-}
-
-export function decodeRequest<T>(schema: Schema<T>, body: unknown): T {
-  try {
-    return schema(body, "request");
-  } catch (error) {
-    throw error instanceof SchemaError ? new BadRequestError(error.reason) : error;
-  }
 }
 
 function toResponse(result: ControlResult<object>): RouteResponse {

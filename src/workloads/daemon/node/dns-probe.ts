@@ -1,3 +1,4 @@
+import dnsPacket from "dns-packet";
 import {
   type Clock,
   type DatagramSocket,
@@ -53,18 +54,5 @@ export class DnsProbe implements AsyncDisposable {
 
 /** Builds a query for the A records of a name. */
 function buildQuery(name: string): Buffer {
-  const header = [0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0];
-  const labels = name
-    .split(".")
-    .filter((label) => label !== "")
-    .map((label) => Buffer.from(label));
-  return Buffer.from([
-    ...header,
-    ...labels.flatMap((label) => [label.length, ...label]),
-    0,
-    0,
-    1,
-    0,
-    1,
-  ]);
+  return dnsPacket.encode({ type: "query", id: 1, questions: [{ type: "A", name }] });
 }

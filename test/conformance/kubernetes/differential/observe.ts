@@ -1,6 +1,6 @@
 // Reads the state of a namespace, and replaces the values that differ between any two runs.
+import { getNestedField } from "../../../../src/lib/util/objects.ts";
 import { getApiVersion, type Pod, RESOURCE_KINDS } from "../../../../src/model/kubernetes/index.ts";
-import { getNestedField } from "../../../../src/model/kubernetes/schema/index.ts";
 import type { KubeClient } from "./client.ts";
 
 export type ObservedKind = keyof typeof RESOURCE_KINDS;

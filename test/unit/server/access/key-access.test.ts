@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { getNestedField } from "../../../../src/lib/util/objects.ts";
 import { AuthorizerFactory } from "../../../../src/model/acl/index.ts";
 import type { ObjectWritePrivileges } from "../../../../src/model/index.ts";
 import { findMissingKeyAccess } from "../../../../src/model/key-access/index.ts";
 import type { AnyKubeObject } from "../../../../src/model/kubernetes/index.ts";
-import { getNestedField } from "../../../../src/model/kubernetes/schema/index.ts";
 import {
   CONTROL_METHODS,
   type ControlMethod,

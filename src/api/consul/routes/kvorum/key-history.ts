@@ -18,7 +18,6 @@ import {
   nonNegativeIntSchema,
   oneOf,
   type Schema,
-  SchemaError,
   stringSchema,
   throwSchemaError,
   uint64Schema,
@@ -26,25 +25,18 @@ import {
 import {
   type ChangeSummary,
   type HistoryPoint,
-  type KEY_HISTORY_METHODS,
   type KeySelection,
   type KeyVersion,
   type KvEntry,
   type KvWriteOp,
-  type MethodRequest,
   type MethodResponse,
   type RetentionLimits,
   type UndoRow,
   writeKvEntry,
 } from "../../../../model/index.ts";
-import { decodeBody } from "../../body.ts";
+import { decodeBody, decodeRequest } from "../../body.ts";
 import { MAX_JSON_BYTES } from "../../limits.ts";
-import {
-  parseDurationParamMs,
-  parseLimitParam,
-  parseWriteOptions,
-  WRITE_PARAMETERS,
-} from "../../reads.ts";
+import { callPaged, parseDurationParamMs, parseLimitParam, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { respondWithList } from "../../responses/list-response.ts";
 import { jsonResponse, TRUE_RESPONSE } from "../../responses/route-response.ts";
@@ -82,7 +74,7 @@ export const keyHistoryRoutes: readonly Route[] = [
     },
     async handle(call, context) {
       const request = { ...parseSelection(call), limit: parseLimitParam(call) };
-      const rows = await callLeader(call, context, "History.Versions", request);
+      const rows = await callPaged(call, context, "History.Versions", request);
       return respondWithList(context, rows, { writeRow: writeVersion }, []);
     },
   },
@@ -93,7 +85,7 @@ export const keyHistoryRoutes: readonly Route[] = [
     parameters: SELECTION,
     responses: { 200: "`true`" },
     async handle(call, context) {
-      await callLeader(call, context, "History.Purge", parseSelection(call));
+      await callPaged(call, context, "History.Purge", parseSelection(call));
       return TRUE_RESPONSE;
     },
   },
@@ -114,7 +106,7 @@ export const keyHistoryRoutes: readonly Route[] = [
     async handle(call, context) {
       const at = parsePoint(call.query.get("at"));
       const request = { ...parseSelection(call), at, partial: call.query.has("partial") };
-      const rows = await callLeader(call, context, "History.Entries", request);
+      const rows = await callPaged(call, context, "History.Entries", request);
       return respondWithList(context, rows, { writeRow: writeEntry }, []);
     },
   },
@@ -169,7 +161,7 @@ export const keyHistoryRoutes: readonly Route[] = [
           `A value exceeds kv_max_value_size (${kvMaxValueBytes}): ${quoteGoBytes(large.key)}`,
         );
       const changeId = call.query.get("change");
-      const keys = await callLeader(call, context, "History.Restore", {
+      const keys = await callPaged(call, context, "History.Restore", {
         prefix: call.rest,
         writes,
         ...(changeId !== "" && { changeId }),
@@ -195,7 +187,7 @@ export const keyHistoryRoutes: readonly Route[] = [
     async handle(call, context) {
       const limit = parseLimitParam(call) || DEFAULT_CHANGE_LIMIT;
       const request = { ...parseSelection(call), limit };
-      const rows = await callLeader(call, context, "History.Changes", request);
+      const rows = await callPaged(call, context, "History.Changes", request);
       return respondWithList(context, rows, { writeRow: writeChangeSummary }, []);
     },
   },
@@ -233,7 +225,7 @@ export const keyHistoryRoutes: readonly Route[] = [
       const { runUndo } = await import("../../undo.ts");
       const rows = await readUndo(call, context, 0);
       const result = await runUndo(rows, call.query.has("partial"), (batch) =>
-        callLeader(call, context, "History.Restore", { prefix: call.rest, ...batch }),
+        callPaged(call, context, "History.Restore", { prefix: call.rest, ...batch }),
       );
       return jsonResponse(writeJson(result));
     },
@@ -247,7 +239,7 @@ export const keyHistoryRoutes: readonly Route[] = [
       200: "Rows with Prefix, MaxAge, MaxBytes, Bytes, KeyBytes (the size of the current keys), StartIndex and StartTime",
     },
     async handle(call, context) {
-      const rules = await callLeader(call, context, "History.Rules", {});
+      const rules = await callPaged(call, context, "History.Rules", {});
       const rows = rules.map((rule) => ({
         Prefix: byteStringToUtf8(rule.prefix),
         MaxAge: formatDurationMs(rule.maxAgeMs),
@@ -275,7 +267,7 @@ export const keyHistoryRoutes: readonly Route[] = [
       const omitted: (keyof RetentionLimits)[] = [];
       if (!call.query.get("max-age")) omitted.push("maxAgeMs");
       if (!call.query.get("max-bytes")) omitted.push("maxBytes");
-      await callLeader(call, context, "History.Retain", { prefix: call.rest, limits, omitted });
+      await callPaged(call, context, "History.Retain", { prefix: call.rest, limits, omitted });
       return TRUE_RESPONSE;
     },
   },
@@ -286,7 +278,7 @@ export const keyHistoryRoutes: readonly Route[] = [
     parameters: PREFIX,
     responses: { 200: "`true`", 409: "The prefix overlaps that of another rule" },
     async handle(call, context) {
-      await callLeader(call, context, "History.Retain", {
+      await callPaged(call, context, "History.Retain", {
         prefix: call.rest,
         limits: undefined,
         omitted: [],
@@ -296,16 +288,6 @@ export const keyHistoryRoutes: readonly Route[] = [
   },
 ];
 
-async function callLeader<M extends keyof typeof KEY_HISTORY_METHODS>(
-  call: HttpApiRequest,
-  context: RouteContext,
-  method: M,
-  fields: Omit<MethodRequest<M>, "options">,
-): Promise<MethodResponse<M>> {
-  const options = { ...parseWriteOptions(call, context), acceptsPages: true };
-  return context.backend.call(method, { ...fields, options } as MethodRequest<M>, call.onGone);
-}
-
 function readUndo(
   call: HttpApiRequest,
   context: RouteContext,
@@ -314,7 +296,7 @@ function readUndo(
   const change = call.query.get("change");
   // An empty value usually comes from a script's unset variable, so it must not mean the default.
   if (change === "" && call.query.has("change")) throw new BadRequestError("The change is empty");
-  return callLeader(call, context, "History.Undo", { prefix: call.rest, change, limit });
+  return callPaged(call, context, "History.Undo", { prefix: call.rest, change, limit });
 }
 
 function parseSelection({ rest: key, query }: HttpApiRequest): KeySelection {
@@ -372,11 +354,7 @@ const writeSchema: Schema<KvWriteOp> = (row, path) => {
 };
 
 function decodeWrites(body: JsonValue): readonly KvWriteOp[] {
-  try {
-    return list(writeSchema)(body, "body");
-  } catch (error) {
-    throw error instanceof SchemaError ? new BadRequestError(error.reason) : error;
-  }
+  return decodeRequest(list(writeSchema), body, "body");
 }
 
 function writeEntry(entry: KvEntry | KeySelection): string {

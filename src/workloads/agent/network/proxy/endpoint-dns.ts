@@ -1,3 +1,4 @@
+import type { ZoneRecords } from "../../../../model/index.ts";
 import {
   ENDPOINT_DOMAIN,
   type ServiceRoutingInfo,
@@ -14,19 +15,8 @@ const ADDRESS_NAME = /^(\d{1,3}(?:-\d{1,3}){3})\.[^.]+\.pod\./;
 
 const REVERSE_SUFFIX = ".in-addr.arpa";
 
-/** The records of one name in the cluster's domain. */
-export type EndpointDnsRecords =
-  | { readonly kind: "missing" }
-  | { readonly kind: "alias"; readonly target: string }
-  | { readonly kind: "pointer"; readonly target: string }
-  | {
-      readonly kind: "records";
-      readonly addresses: readonly string[];
-      readonly services: readonly { readonly target: string; readonly port: number }[];
-    };
-
-const MISSING: EndpointDnsRecords = { kind: "missing" };
-const EMPTY: EndpointDnsRecords = { kind: "records", addresses: [], services: [] };
+const MISSING: ZoneRecords = { kind: "missing" };
+const EMPTY: ZoneRecords = { kind: "records", addresses: [], services: [] };
 
 /** Resolves the names of endpoints under `cluster.local`, following the Kubernetes DNS schema. */
 export class EndpointDnsResolver {
@@ -77,7 +67,7 @@ export class EndpointDnsResolver {
    * endpoint or task uses that domain, always returns `undefined`, because the host's name servers
    * may serve the same domain.
    */
-  find(query: string): EndpointDnsRecords | undefined {
+  find(query: string): ZoneRecords | undefined {
     const name = query.toLowerCase();
     if (name.endsWith(REVERSE_SUFFIX)) return this.#findPointer(name);
     const isInUse = this.hasClients || this.#byName.size > 0;
@@ -94,7 +84,7 @@ export class EndpointDnsResolver {
   }
 
   /** Returns the name of a virtual IP or of a headless endpoint's task, if the address is one. */
-  #findPointer(name: string): EndpointDnsRecords | undefined {
+  #findPointer(name: string): ZoneRecords | undefined {
     this.#byAddress ??= new Map([...this.#byName.values()].flatMap(listAddressNames));
     const address = name.slice(0, -REVERSE_SUFFIX.length).split(".").reverse().join(".");
     const target = this.#byAddress.get(address);
@@ -102,7 +92,7 @@ export class EndpointDnsResolver {
   }
 
   /** Resolves the labels that precede an endpoint's name. */
-  #findBelow(service: ServiceRoutingInfo, labels: readonly string[]): EndpointDnsRecords {
+  #findBelow(service: ServiceRoutingInfo, labels: readonly string[]): ZoneRecords {
     const { address = "", externalName = "" } = service.endpoint ?? {};
     const [first, second] = labels;
     if (externalName !== "")
@@ -148,7 +138,7 @@ function listAddressNames({
 function toRecords(
   addresses: readonly string[],
   services: readonly { readonly target: string; readonly port: number }[],
-): EndpointDnsRecords {
+): ZoneRecords {
   return addresses.length + services.length === 0
     ? MISSING
     : { kind: "records", addresses: [...new Set(addresses)], services };

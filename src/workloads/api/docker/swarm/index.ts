@@ -1,4 +1,3 @@
-export { isOlderApiVersion } from "./api-version.ts";
 export { findAuditedName } from "./audited-name.ts";
 export { createEngineAdapter, sendSwarmRequest } from "./dispatch.ts";
 export { listNetworks } from "./networks/read.ts";

@@ -1,3 +1,4 @@
+import { isOlderApiVersion } from "../../../../lib/util/api-version.ts";
 import type {
   ConfigRow,
   EngineResponse,
@@ -6,7 +7,6 @@ import type {
   SecretSpec,
 } from "../../../../model/workload/index.ts";
 import { createBadRequestError, findSecretOrConfig } from "../../../orchestrator/index.ts";
-import { isOlderApiVersion } from "./api-version.ts";
 import { matchesFilter, matchesLabelFilter, matchesPrefixFilter, parseFilters } from "./filters.ts";
 import { serializeObjectMeta } from "./json/common.ts";
 import { iterateRows, respondWithList } from "./list.ts";

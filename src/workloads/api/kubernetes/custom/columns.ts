@@ -1,11 +1,7 @@
 import { memoizeByObject } from "../../../../lib/util/memoize.ts";
-import { getOwnEntry } from "../../../../lib/util/objects.ts";
+import { getNestedField, getOwnEntry } from "../../../../lib/util/objects.ts";
 import type { DefinitionVersion, PrinterColumn } from "../../../../model/kubernetes/index.ts";
-import {
-  getNestedField,
-  toArrayOrEmpty,
-  toObjectOrEmpty,
-} from "../../../../model/kubernetes/schema/index.ts";
+import { toArrayOrEmpty, toObjectOrEmpty } from "../../../../model/kubernetes/schema/index.ts";
 import { AGE_COLUMN, formatAge, NAME_COLUMN, type TableColumn } from "../tables/columns.ts";
 
 /** Maps a value to the values that one step of a JSONPath selects. */

@@ -1,6 +1,7 @@
 import { sleepUnlessAborted } from "../../../../lib/platform/index.ts";
 import type { TreeView } from "../../../../lib/util/collections/cow-tree.ts";
 import { memoizeByObject } from "../../../../lib/util/memoize.ts";
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import {
   getResource,
   getResourceId,
@@ -16,11 +17,7 @@ import {
   type ScalePaths,
   splitApiVersion,
 } from "../../../../model/kubernetes/index.ts";
-import {
-  getCustomType,
-  getNestedField,
-  withNestedField,
-} from "../../../../model/kubernetes/schema/index.ts";
+import { getCustomType, withNestedField } from "../../../../model/kubernetes/schema/index.ts";
 import type { CustomVersion, KubernetesApiOptions, ServedResource } from "../interfaces.ts";
 import { type ResourceView, SCALE_VIEW } from "../views.ts";
 

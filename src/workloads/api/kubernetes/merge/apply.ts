@@ -1,6 +1,6 @@
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import {
   getChildType,
-  getNestedField,
   normalizeObject,
   StatusError,
   toArrayOrEmpty,

@@ -1,6 +1,6 @@
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import type { ManagedFieldsEntry } from "../../../../model/kubernetes/index.ts";
 import {
-  getNestedField,
   omitFields,
   type StructType,
   toArrayOrEmpty,

@@ -1,15 +1,11 @@
-import { getOwnEntry } from "../../../../lib/util/objects.ts";
+import { getNestedField, getOwnEntry } from "../../../../lib/util/objects.ts";
 import {
   DEFAULT_CLASS_ANNOTATION,
   type KubeObject,
   type Node,
   type ObjectReference,
 } from "../../../../model/kubernetes/index.ts";
-import {
-  getNestedField,
-  toArrayOrEmpty,
-  toObjectOrEmpty,
-} from "../../../../model/kubernetes/schema/index.ts";
+import { toArrayOrEmpty, toObjectOrEmpty } from "../../../../model/kubernetes/schema/index.ts";
 import {
   AGE_COLUMN,
   createFieldCell,

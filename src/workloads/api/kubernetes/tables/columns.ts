@@ -1,10 +1,10 @@
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import {
   formatSelector,
   type LabelSelector,
   type PodTemplateSpec,
   parseTime,
 } from "../../../../model/kubernetes/index.ts";
-import { getNestedField } from "../../../../model/kubernetes/schema/index.ts";
 
 export interface TableColumn<T> {
   readonly name: string;

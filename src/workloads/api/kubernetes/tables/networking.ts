@@ -1,10 +1,11 @@
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import type {
   Endpoints,
   LabelSelector,
   LoadBalancerStatus,
   Service,
 } from "../../../../model/kubernetes/index.ts";
-import { getNestedField, toObjectOrEmpty } from "../../../../model/kubernetes/schema/index.ts";
+import { toObjectOrEmpty } from "../../../../model/kubernetes/schema/index.ts";
 import {
   AGE_COLUMN,
   createFieldCell,

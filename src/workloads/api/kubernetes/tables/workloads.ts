@@ -1,3 +1,4 @@
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import {
   type HpaMetric,
   type HpaStatus,
@@ -8,7 +9,7 @@ import {
   parseTime,
   type ResourceQuota,
 } from "../../../../model/kubernetes/index.ts";
-import { getNestedField, toObjectOrEmpty } from "../../../../model/kubernetes/schema/index.ts";
+import { toObjectOrEmpty } from "../../../../model/kubernetes/schema/index.ts";
 import {
   AGE_COLUMN,
   buildPodTemplateColumns,

@@ -1,5 +1,5 @@
 import { forEachRow, type UiListHandler } from "../../../../api/consul/lists/row.ts";
-import { parseWriteOptions } from "../../../../api/consul/reads.ts";
+import { callPaged } from "../../../../api/consul/reads.ts";
 import { CONDITION_STATUSES, unwrapControlResult } from "../../../../model/workload/index.ts";
 import { readWorkloadsActive } from "./objects.ts";
 
@@ -7,8 +7,7 @@ import { readWorkloadsActive } from "./objects.ts";
 export const listApplicationRows: UiListHandler = async (call, context, add) => {
   const { value: isActive, meta } = await readWorkloadsActive(call, context);
   if (!isActive) return meta;
-  const options = { ...parseWriteOptions(call, context), acceptsPages: true };
-  const result = await context.backend.call("Application.List", { options }, call.onGone);
+  const result = await callPaged(call, context, "Application.List", {});
   await forEachRow(context, { value: unwrapControlResult(result), more: result.more }, (row) => {
     const { ID, Condition, Examples } = row;
     add({

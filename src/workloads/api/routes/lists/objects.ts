@@ -3,11 +3,7 @@ import {
   type UiListHandler,
   type UiRowHealthStatus,
 } from "../../../../api/consul/lists/row.ts";
-import {
-  parseReadOptions,
-  parseWriteOptions,
-  readFromBackend,
-} from "../../../../api/consul/reads.ts";
+import { callPaged, parseReadOptions, readFromBackend } from "../../../../api/consul/reads.ts";
 import type { HttpApiRequest } from "../../../../api/consul/request.ts";
 import { type ListRows, selectListRows } from "../../../../api/consul/responses/list-response.ts";
 import type { RouteContext } from "../../../../api/consul/route.ts";
@@ -42,20 +38,14 @@ export async function readSummaries(
   context: RouteContext,
   query: WorkloadQuery<"Workload.Summarize">,
 ): Promise<ListRows<ObjectSummary>> {
-  const options = { ...parseWriteOptions(call, context), acceptsPages: true };
-  const result = await context.backend.call(
-    "Workload.Summarize",
-    { ...query, options },
-    call.onGone,
-  );
+  const result = await callPaged(call, context, "Workload.Summarize", query);
   return { value: unwrapControlResult(result), more: result.more };
 }
 
 export const listVolumeRows: UiListHandler = async (call, context, add) => {
   const { value: isActive, meta } = await readWorkloadsActive(call, context);
   if (!isActive) return meta;
-  const options = { ...parseWriteOptions(call, context), acceptsPages: true };
-  const result = await context.backend.call("Volume.List", { options }, call.onGone);
+  const result = await callPaged(call, context, "Volume.List", {});
   const pages = { value: unwrapControlResult(result), more: result.more };
   const rows = selectListRows(pages, ({ volumes }) => volumes);
   await forEachRow(context, rows, (volume) => {

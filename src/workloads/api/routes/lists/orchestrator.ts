@@ -1,11 +1,11 @@
 import {
   forEachRow,
+  getCountStatus,
   limitWait,
   readConditions,
   toJsonValue,
   type UiListHandler,
   type UiListRow,
-  type UiRowHealthStatus,
 } from "../../../../api/consul/lists/row.ts";
 import {
   parseReadOptions,
@@ -96,13 +96,6 @@ function deploymentRow(
       Update: updateStatus?.state ?? "",
     }),
   };
-}
-
-/** Derives a status from task counts, for a service that is missing from the overview. */
-function getCountStatus(running: number, wanted = 1): UiRowHealthStatus {
-  if (wanted === 0) return "none";
-  if (running === 0) return "critical";
-  return running < wanted ? "warning" : "passing";
 }
 
 /** Lists tasks with their node and failure reason. Finished tasks sort last. */

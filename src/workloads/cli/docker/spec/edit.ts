@@ -1,9 +1,5 @@
-import {
-  asJsonObject,
-  isJsonObject,
-  type JsonObject,
-  type JsonValue,
-} from "../../../../lib/util/json.ts";
+import { asJsonObject, type JsonObject, type JsonValue } from "../../../../lib/util/json.ts";
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import type { ServiceSpec } from "../../../../model/workload/index.ts";
 
 /** The dotted path of a field of `T`, such as `Mode.Replicated.Replicas`. */
@@ -22,9 +18,7 @@ export function getValueAtPath<T extends object>(
   object: T,
   path: FieldPath<T>,
 ): JsonValue | undefined {
-  let current = object as JsonValue | undefined;
-  for (const name of path.split(".")) current = isJsonObject(current) ? current[name] : undefined;
-  return current ?? undefined;
+  return (getNestedField(object, path) as JsonValue | undefined) ?? undefined;
 }
 
 /**

@@ -1,8 +1,9 @@
 // A ResourceQuota or LimitRange belongs to the operators, unless a tenant has imposed it on itself.
+
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import { listResources } from "../../../../model/index.ts";
 import type { AnyKubeObject } from "../../../../model/kubernetes/index.ts";
-import { getNestedField } from "../../../../model/kubernetes/schema/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { withAnnotation, withOwners, withoutAnnotation } from "../objects.ts";
 import { isPodFinished } from "../pod-status.ts";

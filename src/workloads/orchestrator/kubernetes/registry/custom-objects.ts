@@ -1,5 +1,6 @@
 import { TimeSlicer } from "../../../../lib/platform/index.ts";
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import {
   findDefinition,
   getResource,
@@ -18,7 +19,6 @@ import {
 import {
   createInvalidObjectError,
   createNotFoundError,
-  getNestedField,
   getVersionSchema,
   omitFields,
   StatusError,

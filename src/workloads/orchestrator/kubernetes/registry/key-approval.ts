@@ -1,12 +1,12 @@
 // Checks and signs the access to keys that a pod template declares. See src/model/key-access.
 
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import type { ObjectWritePrivileges } from "../../../../model/index.ts";
 import type { AnyKubeObject } from "../../../../model/kubernetes/index.ts";
 import {
   createBadRequestError,
   createForbiddenError,
-  getNestedField,
   toObjectOrEmpty,
 } from "../../../../model/kubernetes/schema/index.ts";
 import {

@@ -1,5 +1,5 @@
 // Keeps a tenant from escaping the webhooks and network policies that select its namespace by label.
-import { getOwnEntry } from "../../../../lib/util/objects.ts";
+import { getNestedField, getOwnEntry } from "../../../../lib/util/objects.ts";
 import { listResources } from "../../../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -12,11 +12,7 @@ import {
   type StringMap,
   toLabelRequirements,
 } from "../../../../model/kubernetes/index.ts";
-import {
-  getNestedField,
-  toArrayOrEmpty,
-  toObjectOrEmpty,
-} from "../../../../model/kubernetes/schema/index.ts";
+import { toArrayOrEmpty, toObjectOrEmpty } from "../../../../model/kubernetes/schema/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { withAnnotation, withoutAnnotation } from "../objects.ts";
 import { CONFIGURATION_KINDS } from "../webhooks/matching.ts";

@@ -1,5 +1,5 @@
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
-import { getOwnEntry } from "../../../../lib/util/objects.ts";
+import { getNestedField, getOwnEntry } from "../../../../lib/util/objects.ts";
 import { listResources } from "../../../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -12,7 +12,6 @@ import {
 } from "../../../../model/kubernetes/index.ts";
 import {
   decodeObject,
-  getNestedField,
   getSchemaForKind,
   omitFields,
 } from "../../../../model/kubernetes/schema/index.ts";

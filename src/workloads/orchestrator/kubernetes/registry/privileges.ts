@@ -1,4 +1,5 @@
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import { getResourceId, type ObjectWritePrivileges } from "../../../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -13,7 +14,6 @@ import {
   NAMESPACE_FINALIZED_ANNOTATION,
   NAMESPACE_HOSTS_ANNOTATION,
 } from "../../../../model/kubernetes/index.ts";
-import { getNestedField } from "../../../../model/kubernetes/schema/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import {
   findEscalation,

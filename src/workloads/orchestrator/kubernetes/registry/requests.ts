@@ -1,4 +1,5 @@
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import {
   getResource,
   type MethodRequest,
@@ -18,7 +19,6 @@ import {
 } from "../../../../model/kubernetes/index.ts";
 import {
   createForbiddenError,
-  getNestedField,
   getSchemaForKind,
   normalizeObject,
 } from "../../../../model/kubernetes/schema/index.ts";

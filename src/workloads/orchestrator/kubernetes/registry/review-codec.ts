@@ -1,3 +1,4 @@
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import { findDefinition, getResource, type ResourceTarget } from "../../../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -9,7 +10,6 @@ import {
 import {
   createNotFoundError,
   getCustomType,
-  getNestedField,
   withNestedField,
 } from "../../../../model/kubernetes/schema/index.ts";
 import type { ReviewCodec } from "../webhooks/admission.ts";

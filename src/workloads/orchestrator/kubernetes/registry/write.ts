@@ -1,5 +1,6 @@
 import { waitForTimeSlice } from "../../../../lib/platform/index.ts";
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import {
   buildResourceDeleteChange,
   buildResourcePutChange,
@@ -26,7 +27,6 @@ import {
   createNotFoundError,
   createRequestTooLargeError,
   exceedsDepth,
-  getNestedField,
   getSchemaForKind,
   MAX_BODY_DEPTH,
   normalizeObject,

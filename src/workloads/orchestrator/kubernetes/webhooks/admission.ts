@@ -1,6 +1,7 @@
 import { inputQueue } from "../../../../lib/platform/index.ts";
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../../lib/util/errors.ts";
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import { getResource } from "../../../../model/index.ts";
 import {
   type AdmissionSelectors,
@@ -12,7 +13,6 @@ import {
 } from "../../../../model/kubernetes/index.ts";
 import {
   applyJsonPatch,
-  getNestedField,
   StatusError,
   toArrayOrEmpty,
   toObjectOrEmpty,

@@ -1,4 +1,5 @@
 import { inputQueue } from "../../../../lib/platform/index.ts";
+import { getNestedField } from "../../../../lib/util/objects.ts";
 import type {
   AnyKubeObject,
   CustomResourceDefinition,
@@ -7,7 +8,6 @@ import {
   convertWithoutWebhook,
   createBadRequestError,
   decodeObject,
-  getNestedField,
   getStructType,
   OBJECT_META_SCHEMA,
   omitFields,

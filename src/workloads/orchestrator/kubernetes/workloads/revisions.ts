@@ -1,14 +1,10 @@
-import { getOwnEntry } from "../../../../lib/util/objects.ts";
+import { getNestedField, getOwnEntry } from "../../../../lib/util/objects.ts";
 import type {
   DaemonSet,
   PodTemplateSpec,
   StatefulSet,
 } from "../../../../model/kubernetes/index.ts";
-import {
-  getNestedField,
-  omitFields,
-  toObjectOrEmpty,
-} from "../../../../model/kubernetes/schema/index.ts";
+import { omitFields, toObjectOrEmpty } from "../../../../model/kubernetes/schema/index.ts";
 import type { TaskRow } from "../../../../model/workload/index.ts";
 import { deleteIfAdmitted } from "../admitted-deletions.ts";
 import { hashValue, isTerminating, toControllerReference, withMetadata } from "../objects.ts";

@@ -45,7 +45,6 @@ export class Harness {
         tombstoneTimeoutMs: 200_000,
         reconnectIntervalMs: 30_000,
         retransmitMult: 4,
-        gossipIntervalMs: 200,
         random: () => 0,
         wrap: (message) => Buffer.concat([Uint8Array.of(8), encodeSerfMessage(message)]),
         decodeTags,

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { TASK_STATES, type TaskState } from "../../../../../src/model/workload/index.ts";
 import {
-  getNextTaskStep,
   isLaterTaskState,
-} from "../../../../../src/workloads/agent/tasks/steps.ts";
+  TASK_STATES,
+  type TaskState,
+} from "../../../../../src/model/workload/index.ts";
+import { getNextTaskStep } from "../../../../../src/workloads/agent/tasks/steps.ts";
 
 describe("getNextTaskStep", () => {
   const step = (state: TaskState, desired: TaskState): string => {

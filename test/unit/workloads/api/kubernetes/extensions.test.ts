@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, describe, it } from "node:test";
+import { getNestedField } from "../../../../../src/lib/util/objects.ts";
 import {
-  getNestedField,
   toArrayOrEmpty,
   toObjectOrEmpty,
 } from "../../../../../src/model/kubernetes/schema/index.ts";

@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import {
-  getNestedField,
-  toArrayOrEmpty,
-} from "../../../../../src/model/kubernetes/schema/index.ts";
+import { getNestedField } from "../../../../../src/lib/util/objects.ts";
+import { toArrayOrEmpty } from "../../../../../src/model/kubernetes/schema/index.ts";
 import { createOrchestrator } from "../../../../../src/workloads/orchestrator/index.ts";
 import { CORE, type Reply, TestApi } from "../../../../support/kubernetes-api.ts";
 import { TestCluster } from "../../../server/cluster.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { getNestedField } from "../../../../../src/lib/util/objects.ts";
 import { runAllSteps } from "../../../../../src/lib/util/steps.ts";
 import {
   applyJsonPatch,
-  getNestedField,
   getSchemaForKind,
   normalizeObject,
   toArrayOrEmpty,

@@ -1,11 +1,9 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { after, before, describe, it } from "node:test";
+import { getNestedField } from "../../../../../src/lib/util/objects.ts";
 import { KIND_NAMES, RESOURCE_KINDS } from "../../../../../src/model/kubernetes/index.ts";
-import {
-  getNestedField,
-  toArrayOrEmpty,
-} from "../../../../../src/model/kubernetes/schema/index.ts";
+import { toArrayOrEmpty } from "../../../../../src/model/kubernetes/schema/index.ts";
 import type { OrchestratorFactory } from "../../../../../src/server/index.ts";
 import { createOrchestrator } from "../../../../../src/workloads/orchestrator/index.ts";
 import {

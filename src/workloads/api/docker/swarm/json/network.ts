@@ -1,10 +1,10 @@
 import { formatGoJsonTime } from "../../../../../lib/platform/index.ts";
+import { isOlderApiVersion } from "../../../../../lib/util/api-version.ts";
 import type {
   EngineNetwork,
   NetworkIpam,
   NetworkRow,
 } from "../../../../../model/workload/index.ts";
-import { isOlderApiVersion } from "../api-version.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 
 /** Serializes a network for `GET /networks/{id}`. Fields that are not yet allocated are empty. */

@@ -1,10 +1,10 @@
+import { isOlderApiVersion } from "../../../../../lib/util/api-version.ts";
 import { parseGoBool } from "../../../../../lib/util/encoding/go-quote.ts";
 import {
   type EngineResponse,
   isPredefinedNetwork,
   type NetworkRow,
 } from "../../../../../model/workload/index.ts";
-import { isOlderApiVersion } from "../api-version.ts";
 import {
   matchesFilter,
   matchesLabelFilter,

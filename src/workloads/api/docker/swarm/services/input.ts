@@ -1,5 +1,5 @@
+import { isOlderApiVersion } from "../../../../../lib/util/api-version.ts";
 import type { ServiceSpec } from "../../../../../model/workload/index.ts";
-import { isOlderApiVersion } from "../api-version.ts";
 import type { ServiceSpecInput } from "../schemas/service.ts";
 
 /** Removes fields that did not exist in the client's API version. */

@@ -1,4 +1,5 @@
 import { TimeSlicer } from "../../../../../lib/platform/index.ts";
+import { isOlderApiVersion } from "../../../../../lib/util/api-version.ts";
 import type { ServiceRow, ServiceSpec, UpdateConfig } from "../../../../../model/workload/index.ts";
 import {
   assessService,
@@ -6,7 +7,6 @@ import {
   getServiceModeName,
   getServiceStatus,
 } from "../../../../orchestrator/index.ts";
-import { isOlderApiVersion } from "../api-version.ts";
 import {
   matchesFilter,
   matchesLabelFilter,

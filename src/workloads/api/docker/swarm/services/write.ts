@@ -1,3 +1,4 @@
+import { isOlderApiVersion } from "../../../../../lib/util/api-version.ts";
 import { deepEqual } from "../../../../../lib/util/deep-equal.ts";
 import type { JsonValue } from "../../../../../lib/util/json.ts";
 import { getOwnEntry, isRecord } from "../../../../../lib/util/objects.ts";
@@ -7,7 +8,6 @@ import {
   type ServiceSpec,
 } from "../../../../../model/workload/index.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
-import { isOlderApiVersion } from "../api-version.ts";
 import { createInternalServerError } from "../errors.ts";
 import { omitTaskVolumeMounts, serializeServiceSpec } from "../json/service.ts";
 import { parseStrictBoolParam, parseVersionParam } from "../query.ts";

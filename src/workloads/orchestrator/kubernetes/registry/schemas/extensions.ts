@@ -1,4 +1,5 @@
 import { type Clock, TimeSlicer } from "../../../../../lib/platform/index.ts";
+import { getNestedField } from "../../../../../lib/util/objects.ts";
 import {
   type AdmissionPolicy,
   type AnyKubeObject,
@@ -8,10 +9,7 @@ import {
   type DefinitionVersion,
   type Webhook,
 } from "../../../../../model/kubernetes/index.ts";
-import {
-  createInvalidObjectError,
-  getNestedField,
-} from "../../../../../model/kubernetes/schema/index.ts";
+import { createInvalidObjectError } from "../../../../../model/kubernetes/schema/index.ts";
 import type { Steps } from "../../steps.ts";
 import { findMatchingVersion } from "../../webhooks/matching.ts";
 import { MAX_SCHEMA_ERRORS } from "../limits.ts";

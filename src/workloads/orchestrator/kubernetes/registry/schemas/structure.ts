@@ -1,7 +1,6 @@
-import { getOwnEntry, isRecord } from "../../../../../lib/util/objects.ts";
+import { getNestedField, getOwnEntry, isRecord } from "../../../../../lib/util/objects.ts";
 import type { JsonSchema } from "../../../../../model/kubernetes/index.ts";
 import {
-  getNestedField,
   pruneDefault,
   toObjectOrEmpty,
   type UnstructuredObject,

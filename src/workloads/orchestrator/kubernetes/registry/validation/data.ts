@@ -1,5 +1,5 @@
 import { deepEqual } from "../../../../../lib/util/deep-equal.ts";
-import { getOwnEntry } from "../../../../../lib/util/objects.ts";
+import { getNestedField, getOwnEntry } from "../../../../../lib/util/objects.ts";
 import {
   type ConfigMap,
   type NfsVolumeSource,
@@ -10,7 +10,7 @@ import {
   type Secret,
   type StringMap,
 } from "../../../../../model/kubernetes/index.ts";
-import { getNestedField, omitFields } from "../../../../../model/kubernetes/schema/index.ts";
+import { omitFields } from "../../../../../model/kubernetes/schema/index.ts";
 import { MAX_DATA_BYTES } from "../limits.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validateAbsolutePath, validateConfigMapKey } from "./names.ts";

@@ -1,13 +1,10 @@
+import { getNestedField } from "../../../../../lib/util/objects.ts";
 import type {
   AnyKubeObject,
   Kind,
   KubeObjectOfKind,
 } from "../../../../../model/kubernetes/index.ts";
-import {
-  type FieldError,
-  getNestedField,
-  getSchemaForKind,
-} from "../../../../../model/kubernetes/schema/index.ts";
+import { type FieldError, getSchemaForKind } from "../../../../../model/kubernetes/schema/index.ts";
 import { validateAutoscaler } from "./autoscaling.ts";
 import { FieldErrorCollector, omitStoredErrors } from "./checker.ts";
 import { validateMetadata, validateSchema } from "./common.ts";

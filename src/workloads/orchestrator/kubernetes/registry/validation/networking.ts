@@ -1,4 +1,5 @@
 import { containsSubnet, parseCidr } from "../../../../../lib/util/net/subnet.ts";
+import { getNestedField } from "../../../../../lib/util/objects.ts";
 import type {
   Ingress,
   IngressBackend,
@@ -7,7 +8,7 @@ import type {
   NetworkPolicyPort,
   Service,
 } from "../../../../../model/kubernetes/index.ts";
-import { getNestedField, toArrayOrEmpty } from "../../../../../model/kubernetes/schema/index.ts";
+import { toArrayOrEmpty } from "../../../../../model/kubernetes/schema/index.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validateLabels, validatePort, validateSelector } from "./common.ts";
 import {

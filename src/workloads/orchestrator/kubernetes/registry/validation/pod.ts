@@ -1,4 +1,5 @@
 import { deepEqual } from "../../../../../lib/util/deep-equal.ts";
+import { getNestedField } from "../../../../../lib/util/objects.ts";
 import type {
   DownwardApiProjection,
   KeyProjection,
@@ -8,7 +9,6 @@ import type {
   Volume,
 } from "../../../../../model/kubernetes/index.ts";
 import {
-  getNestedField,
   omitFields,
   type UnstructuredObject,
 } from "../../../../../model/kubernetes/schema/index.ts";

@@ -2,13 +2,13 @@
 // silently ignored.
 
 import { deepEqual } from "../../../../../lib/util/deep-equal.ts";
+import { getNestedField } from "../../../../../lib/util/objects.ts";
 import type {
   CommonSecurityContext,
   PodSpec,
   SecurityContext,
   TemplateMeta,
 } from "../../../../../model/kubernetes/index.ts";
-import { getNestedField } from "../../../../../model/kubernetes/schema/index.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validateSysctlName } from "./names.ts";
 

@@ -1,4 +1,5 @@
 import { deepEqual } from "../../../../../lib/util/deep-equal.ts";
+import { getNestedField } from "../../../../../lib/util/objects.ts";
 import {
   type CronJob,
   type DaemonSet,
@@ -14,7 +15,7 @@ import {
   type StatefulSet,
   toLabelRequirements,
 } from "../../../../../model/kubernetes/index.ts";
-import { getNestedField, omitFields } from "../../../../../model/kubernetes/schema/index.ts";
+import { omitFields } from "../../../../../model/kubernetes/schema/index.ts";
 import { getNextDueTime } from "../../workloads/cron-schedule.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validateCountOrPercentage, validateSelector } from "./common.ts";

@@ -1,4 +1,4 @@
-/** Returns whether one API version, such as `1.9`, is older than another, such as `1.41`. */
+/** Returns whether one Engine API version, such as `1.9`, is older than another, such as `1.41`. */
 export function isOlderApiVersion(one: string, other: string): boolean {
   const ours = one.split(".").map(Number);
   const theirs = other.split(".").map(Number);

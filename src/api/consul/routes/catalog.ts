@@ -7,7 +7,10 @@ import {
   decodeDeregistration,
   decodeRegistration,
   deregistrationDecoder,
+  type InstanceWithChecks,
   type MethodRequest,
+  type ReadOptions,
+  type ReadResponse,
   registrationDecoder,
   type ServiceInstance,
   type ServiceWithNode,
@@ -24,7 +27,12 @@ import {
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { parseCacheControl } from "../cache-control.ts";
-import { buildCacheHeaders, CACHE_PARAMETERS, readThroughCache } from "../cached.ts";
+import {
+  buildCacheHeaders,
+  CACHE_PARAMETERS,
+  type CachedRead,
+  readThroughCache,
+} from "../cached.ts";
 import { MAX_WHOLE_LIST_ROWS } from "../limits.ts";
 import { addLiveAgentWarning, getNodeRemovalHeaders } from "../live-agent.ts";
 import {
@@ -369,27 +377,31 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
     handle(call, context): Promise<RouteResponse> {
       rejectNamespaceParam(call);
       const request = parseInstancesRequest(call, context, connect);
-      const { options } = request;
-      return withReadErrorHeaders(async () => {
-        const { read, source } = await readThroughCache(
-          call,
-          context,
-          "Catalog.ServiceNodes",
-          request,
-        );
-        const format = translateRowsIfRemote(
-          context,
-          options.datacenter,
-          INSTANCES_FORMAT,
-          translateInstanceAddresses,
-        );
-        return respondWithList(context, read, format, [
-          ...source,
-          ...buildConsistencyHeaders(read.meta, options.consistency),
-        ]);
-      });
+      return respondWithInstances(context, request.options, INSTANCES_FORMAT, () =>
+        readThroughCache(call, context, "Catalog.ServiceNodes", request),
+      );
     },
   };
+}
+
+/** Responds with the instances that `readInstances` returns, or with its error. */
+export function respondWithInstances<Row extends ServiceWithNode | InstanceWithChecks>(
+  context: RouteContext,
+  { datacenter, consistency }: ReadOptions,
+  format: ListFormat<Row>,
+  readInstances: () => Promise<CachedRead<ReadResponse<readonly Row[]>>>,
+): Promise<RouteResponse> {
+  return withReadErrorHeaders(async () => {
+    const { read, source } = await readInstances();
+    const headers = [...source, ...buildConsistencyHeaders(read.meta, consistency)];
+    const translated = translateRowsIfRemote(
+      context,
+      datacenter,
+      format,
+      translateInstanceAddresses,
+    );
+    return respondWithList(context, read, translated, headers);
+  });
 }
 
 function createNodeRoute(path: Route["path"], description: string, shape: "map" | "list"): Route {

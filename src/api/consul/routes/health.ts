@@ -32,7 +32,6 @@ import {
   type RouteContext,
   type RouteParameter,
 } from "../route.ts";
-import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
 import {
   FILTER,
   getNearParam,
@@ -40,6 +39,7 @@ import {
   NEAR,
   parseInstancesRequest,
   requirePathParam,
+  respondWithInstances,
   SERVICE_INSTANCE_PARAMETERS,
 } from "./catalog.ts";
 
@@ -171,26 +171,10 @@ function createInstancesRoute(path: Route["path"], description: string, connect:
     handle(call, context): Promise<RouteResponse> {
       rejectNamespaceParam(call);
       const request = parseInstancesRequest(call, context, connect);
-      const { options } = request;
-      const onlyPassing = parsePassingParam(call);
-      return withReadErrorHeaders(async () => {
-        const { read, source } = await readThroughCache(
-          call,
-          context,
-          "Health.ServiceNodes",
-          request,
-        );
-        const format = translateRowsIfRemote(
-          context,
-          options.datacenter,
-          onlyPassing ? PASSING_INSTANCES_FORMAT : INSTANCES_FORMAT,
-          translateInstanceAddresses,
-        );
-        return respondWithList(context, read, format, [
-          ...source,
-          ...buildConsistencyHeaders(read.meta, options.consistency),
-        ]);
-      });
+      const format = parsePassingParam(call) ? PASSING_INSTANCES_FORMAT : INSTANCES_FORMAT;
+      return respondWithInstances(context, request.options, format, () =>
+        readThroughCache(call, context, "Health.ServiceNodes", request),
+      );
     },
   };
 }

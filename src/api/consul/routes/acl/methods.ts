@@ -13,17 +13,17 @@ import {
 } from "../../../../model/index.ts";
 import { createJsonBodyRule } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
-import { callBackend, parseWriteOptions, READ_PARAMETERS, WRITE_PARAMETERS } from "../../reads.ts";
+import { callBackend, parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import { TRUE_RESPONSE } from "../../responses/route-response.ts";
 import { pathParam, queryParam, type Route } from "../../route.ts";
 import {
   type AclTableCodec,
   createAclDeleteRoute,
   createAclListRoute,
+  createAclReadRoute,
   createAclRoute,
   createAclWriteRoute,
   decodeAclBody,
-  readAclRow,
   respondWithFirstAclRow,
 } from "./shared.ts";
 
@@ -92,19 +92,10 @@ export const authMethodRoutes: readonly Route[] = [
       return { kind: "rule", rule };
     },
   ),
-  createAclRoute({
-    method: "GET",
-    path: "/v1/acl/binding-rule/*id",
-    description: "Read a binding rule",
-    parameters: [ID, ...READ_PARAMETERS],
-    responses: { 200: "The rule", 404: "The binding rule does not exist" },
-    handle: (call, context) =>
-      readAclRow(
-        call,
-        context,
-        { table: "aclBindingRules", by: "id", of: call.name },
-        { write: writeBindingRule, none: 404, missing: "binding rule ID" },
-      ),
+  createAclReadRoute("/v1/acl/binding-rule/*id", "Read a binding rule", ID, "id", {
+    ...rules,
+    none: 404,
+    missing: "binding rule ID",
   }),
   createAclWriteRoute(
     { path: "/v1/acl/binding-rule/*id", description: "Update a binding rule", parameters: [ID] },
@@ -132,19 +123,10 @@ export const authMethodRoutes: readonly Route[] = [
     methods,
     (method) => ({ kind: "method", method }),
   ),
-  createAclRoute({
-    method: "GET",
-    path: "/v1/acl/auth-method/*name",
-    description: "Read an auth method",
-    parameters: [NAME, ...READ_PARAMETERS],
-    responses: { 200: "The method", 404: "The auth method does not exist" },
-    handle: (call, context) =>
-      readAclRow(
-        call,
-        context,
-        { table: "aclAuthMethods", by: "id", of: call.name },
-        { write: writeMethod, none: 404, missing: "auth method name" },
-      ),
+  createAclReadRoute("/v1/acl/auth-method/*name", "Read an auth method", NAME, "id", {
+    ...methods,
+    none: 404,
+    missing: "auth method name",
   }),
   createAclWriteRoute(
     { path: "/v1/acl/auth-method/*name", description: "Update an auth method", parameters: [NAME] },

@@ -11,16 +11,15 @@ import {
   writeRole,
 } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../errors.ts";
-import { parseReadOptions, READ_PARAMETERS, readFromBackend } from "../../reads.ts";
+import { parseReadOptions, readFromBackend } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 import {
   type AclTableCodec,
   createAclDeleteRoute,
   createAclListRoute,
-  createAclRoute,
+  createAclReadRoute,
   createAclWriteRoute,
-  readAclRow,
 } from "./shared.ts";
 
 const ID = pathParam("id", "The ID of the policy or role");
@@ -62,7 +61,7 @@ export const policyRoutes: readonly Route[] = [
       return { kind: "policy", policy };
     },
   ),
-  createReadRoute("/v1/acl/policy/*id", "Read a policy", ID, "id", {
+  createAclReadRoute("/v1/acl/policy/*id", "Read a policy", ID, "id", {
     ...policies,
     none: 403,
     missing: "policy ID",
@@ -82,7 +81,7 @@ export const policyRoutes: readonly Route[] = [
     "aclPolicies",
     "policy ID",
   ),
-  createReadRoute("/v1/acl/policy/name/*name", "Read a policy by its name", NAME, "name", {
+  createAclReadRoute("/v1/acl/policy/name/*name", "Read a policy by its name", NAME, "name", {
     ...policies,
     none: 403,
     missing: "policy Name",
@@ -98,12 +97,12 @@ export const roleRoutes: readonly Route[] = [
       throw createBadRequestError("Cannot specify the ID when creating a new role");
     return { kind: "role", role };
   }),
-  createReadRoute("/v1/acl/role/name/*name", "Read a role by its name", NAME, "name", {
+  createAclReadRoute("/v1/acl/role/name/*name", "Read a role by its name", NAME, "name", {
     ...roles,
     none: 404,
     missing: "role Name",
   }),
-  createReadRoute("/v1/acl/role/*id", "Read a role", ID, "id", {
+  createAclReadRoute("/v1/acl/role/*id", "Read a role", ID, "id", {
     ...roles,
     none: 404,
     missing: "role ID",
@@ -142,25 +141,4 @@ async function checkRules(
   const found = await new TimeSlicer(context.platform.clock).drive(findRuleMistakes(rules));
   const mistakes = found.filter(({ kind }) => scope === "all" || kind === "keyword");
   if (mistakes.length > 0) throw new BadRequestError(formatRuleMistakes(mistakes));
-}
-
-function createReadRoute<T extends "aclPolicies" | "aclRoles">(
-  path: Route["path"],
-  description: string,
-  parameter: Route["parameters"][number],
-  by: "id" | "name",
-  options: Pick<AclTableCodec<T, unknown>, "table" | "write"> & {
-    readonly none: 403 | 404;
-    readonly missing: string;
-  },
-): Route {
-  return createAclRoute({
-    method: "GET",
-    path,
-    description,
-    parameters: [parameter, ...READ_PARAMETERS],
-    responses: { 200: "The policy or role", [options.none]: "The policy or role does not exist" },
-    handle: (call, context) =>
-      readAclRow(call, context, { table: options.table, by, of: call.name }, options),
-  });
 }

@@ -97,6 +97,26 @@ export function readAclRow<T extends AclTable>(
     return respondWithAclRow(value, meta, rowOptions.write, query.table, rowOptions.none);
   });
 }
+
+/** Creates a route that reads one row by the parameter at the end of its path. */
+export function createAclReadRoute<T extends AclTable>(
+  path: Route["path"],
+  description: string,
+  parameter: RouteParameter,
+  by: "id" | "name",
+  options: SingleRowOptions<T> & Pick<AclTableCodec<T, unknown>, "table">,
+): Route {
+  return createAclRoute({
+    method: "GET",
+    path,
+    description,
+    parameters: [parameter, ...READ_PARAMETERS],
+    responses: { 200: "The entry", [options.none]: "The entry does not exist" },
+    handle: (call, context) =>
+      readAclRow(call, context, { table: options.table, by, of: call.name }, options),
+  });
+}
+
 interface SingleRowOptions<T extends AclTable> {
   readonly write: AclRowSerializer<T>;
   readonly none: 403 | 404;

@@ -3,13 +3,7 @@ export type * from "./acl-calls.ts";
 
 export * from "./advertised-addresses.ts";
 export type * from "./agent.ts";
-export {
-  interceptCalls,
-  RESTORE_NOTES_HEADER,
-  type RpcBackend,
-  SNAPSHOT_KEY_HEADER,
-  type StreamingRpcMethods,
-} from "./backend.ts";
+export * from "./backend.ts";
 export { getCaller, SENDING_AGENT } from "./caller.ts";
 export type * from "./catalog.ts";
 export type * from "./changes.ts";
@@ -34,7 +28,6 @@ export * from "./key-history.ts";
 export type * from "./kubelet-methods.ts";
 export type * from "./kv.ts";
 export * from "./limits.ts";
-export type * from "./local-reads.ts";
 export { RPC_TIMEOUT_MS, readOptionsSchema, writeOptionsSchema } from "./method.ts";
 export * from "./methods.ts";
 export * from "./migration/losses.ts";

@@ -136,6 +136,7 @@ export interface Lease extends KubeObject<"Lease"> {
   readonly spec?: {
     readonly holderIdentity?: string;
     readonly leaseDurationSeconds?: number;
+    readonly renewTime?: string;
   };
 }
 

@@ -88,6 +88,11 @@ uid="$(first "$KVORUM_UID" "$CONSUL_UID" "$(id -u $user 2>/dev/null)")"
 gid="$(first "$KVORUM_GID" "$CONSUL_GID" "$(id -g $user 2>/dev/null)" "$uid")"
 [ -n "$uid" ] || exec "$@"
 as_agent="setpriv --reuid=$uid --regid=$gid --clear-groups"
+# The agent and its commands may not enter root's home directory.
+if [ "${HOME:-}" = /root ]; then
+  HOME="$(getent passwd "$uid" | cut -d: -f6)"
+  export HOME="${HOME:-/}"
+fi
 
 # Makes the agent's user the owner of the files in a directory that match a find expression.
 # A failure is not fatal, because a read-only mount may still be readable.

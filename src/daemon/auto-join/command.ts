@@ -12,12 +12,18 @@ export async function listPrintedAddresses(
   command: readonly string[],
   context: LookupContext,
 ): Promise<readonly string[]> {
-  const words = (await runCommand(command, {}, context)).match(/\S+/g) ?? [];
+  const printed = (await runCommand(command, {}, context)).match(/\S+/g) ?? [];
+  const words = printed.map(removeQuotesAndZone);
   // A program that prints something else may be printing a secret, so do not quote or resolve it.
   const invalid = words.findIndex((word) => !isIpAddress(word));
   if (invalid >= 0)
     throw new KvorumError("unavailable", `Word ${invalid + 1} of the output is not an IP address`);
   return words;
+}
+
+/** Removes the quotes that jq prints, and an IPv6 zone, which gossip addresses do not have. */
+function removeQuotesAndZone(word: string): string {
+  return word.replace(/^"(.*)"$/, "$1").replace(/^(\[?[\da-f]*:[\da-f:.]*)%[^\]]+/i, "$1");
 }
 
 function isIpAddress(word: string): boolean {

@@ -15,6 +15,7 @@ import type { AwsLookup } from "../config/index.ts";
 import { findOwnRegion } from "./aws-region.ts";
 import { type LookupContext, PAGE_SIZE } from "./context.ts";
 import { createStatusError, sendRequest } from "./http.ts";
+import { createRequestHandler, type SdkRequestHandler } from "./sdk-requests.ts";
 
 /** Where an instance's element has each type of address. */
 const ADDRESS_PATHS: Readonly<Record<AwsLookup["addressType"], string>> = {
@@ -69,34 +70,43 @@ async function resolveEndpoint(lookup: AwsLookup, context: LookupContext): Promi
       );
     }));
   if (!/^[a-z0-9-]+$/.test(region)) throw new KvorumError("config", "The region is invalid");
-  const domain = region.startsWith("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
   const url =
     lookup.endpoint ||
     read("AWS_ENDPOINT_URL_EC2") ||
     read("AWS_ENDPOINT_URL") ||
-    `ec2.${region}.${domain}`;
+    getRegionalHost(region, read);
   const absolute = url.includes("://") ? url : `https://${url}`;
   if (!/^https?:/i.test(absolute) || !URL.canParse(absolute))
     throw new KvorumError("config", "The endpoint must be an http:// or https:// URL");
-  return {
-    url: new URL(absolute),
-    region,
-    identity: getOutboundIdentity(await readCaBundle(read, context.files)),
-    // The SDK's credential providers cannot be canceled.
-    credentials: await raceWithAbortSignal(loadCredentials(lookup, read, region), context.signal),
-  };
+  const identity = getOutboundIdentity(await readCaBundle(read, context.files));
+  const loading = loadCredentials(lookup, read, region, createRequestHandler(identity, context));
+  // The SDK's credential providers cannot be canceled.
+  const credentials = await raceWithAbortSignal(loading, context.signal);
+  return { url: new URL(absolute), region, identity, credentials };
+}
+
+function getRegionalHost(region: string, read: VariableReader): string {
+  const isSet = (name: string): boolean => read(name).toLowerCase() === "true";
+  const { name, dnsSuffix, dualStackDnsSuffix } = sdk.partition(region);
+  const isDualStack = isSet("AWS_USE_DUALSTACK_ENDPOINT");
+  // In GovCloud, the ordinary IPv4 endpoint is the one for FIPS.
+  const isFipsHost = isSet("AWS_USE_FIPS_ENDPOINT") && (isDualStack || name !== "aws-us-gov");
+  const domain = isDualStack ? dualStackDnsSuffix : dnsSuffix;
+  return `${isFipsHost ? "ec2-fips" : "ec2"}.${region}.${domain}`;
 }
 
 async function loadCredentials(
   { accessKeyId, secretAccessKey, sessionToken }: AwsLookup,
   read: VariableReader,
   region: string,
+  requestHandler: SdkRequestHandler,
 ): Promise<AwsCredentials> {
   if (accessKeyId !== "")
     return { accessKeyId, secretAccessKey, ...(sessionToken !== "" && { sessionToken }) };
   try {
     const source = selectCredentials(read, region, { fallsBackToInstance: true });
-    return typeof source === "function" ? await source() : source;
+    const callerClientConfig = { region: async () => region, requestHandler };
+    return typeof source === "function" ? await source({ callerClientConfig }) : source;
   } catch (error) {
     throw wrapError("config", "Found no AWS credentials", error);
   }

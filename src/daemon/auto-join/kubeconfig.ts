@@ -4,7 +4,7 @@ import { delimiter, dirname, join, resolve } from "node:path";
 import { parseDocument } from "yaml";
 import { formatAddress, type TlsIdentity } from "../../lib/platform/index.ts";
 import { decodeText } from "../../lib/util/encoding/text-file.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
   asJsonObjects,
@@ -71,11 +71,17 @@ export async function loadApiServerAccess(
 
 async function readKubeconfigs(path: string, context: LookupContext): Promise<readonly Section[]> {
   if (path !== "") return [parseKubeconfig(path, await readFile(path, context))];
-  const { KUBECONFIG: listed, HOME: home } = context.env;
+  const { KUBECONFIG: listed, HOME: home, KUBERNETES_SERVICE_HOST: podServer } = context.env;
   const defaults = home ? [join(home, ".kube", "config")] : [];
+  // A pod's `HOME` can be that of another user, such as root.
+  const skipUnreadable = (error: unknown): undefined => {
+    if (listed || !podServer) throw error;
+    return ignoreOperationalError(error);
+  };
   const configs: Section[] = [];
   for (const candidate of listed ? listed.split(delimiter) : defaults) {
-    const content = candidate === "" ? undefined : await context.files.read(candidate);
+    if (candidate === "") continue;
+    const content = await context.files.read(candidate).catch(skipUnreadable);
     if (content !== undefined) configs.push(parseKubeconfig(candidate, content));
   }
   return configs;

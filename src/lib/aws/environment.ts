@@ -2,7 +2,7 @@
 
 import type { FileSystem } from "../platform/index.ts";
 import { decodeText } from "../util/encoding/text-file.ts";
-import { getErrorMessage, KvorumError, wrapError } from "../util/errors.ts";
+import { KvorumError, wrapError } from "../util/errors.ts";
 import { sdk } from "./sdk.ts";
 
 /** Returns a variable without surrounding white space, or an empty string if it is unset. */
@@ -13,6 +13,13 @@ export interface AwsCredentials {
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
 }
+
+/** The settings of the client that needs credentials. Requests to STS use its request handler. */
+type CredentialCaller = Parameters<ReturnType<typeof sdk.fromIni>>[0];
+
+/** Matches the keys with which a profile names its credentials. */
+const CREDENTIAL_KEY =
+  /^(aws_.*key|credential_|login_|role_arn$|source_profile$|sso_|web_identity_)/;
 
 export function createVariableReader(
   env: Readonly<Record<string, string | undefined>>,
@@ -36,13 +43,14 @@ export async function readCaBundle(
 /**
  * Returns the credentials in the variables, or a function that fetches them from the first source
  * that is set. With `fallsBackToInstance`, the instance's role is the last source unless
- * `AWS_EC2_METADATA_DISABLED` forbids it. Throws an error with code `config` for half a key pair.
+ * `AWS_EC2_METADATA_DISABLED` forbids it. A source that fails is never replaced by the next, which
+ * may belong to another account. Throws an error with code `config` for half a key pair.
  */
 export function selectCredentials(
   read: VariableReader,
   region: string,
   { fallsBackToInstance = false } = {},
-): AwsCredentials | (() => Promise<AwsCredentials>) {
+): AwsCredentials | ((caller?: CredentialCaller) => Promise<AwsCredentials>) {
   const accessKeyId = read("AWS_ACCESS_KEY_ID");
   const secretAccessKey = read("AWS_SECRET_ACCESS_KEY");
   const sessionToken = read("AWS_SESSION_TOKEN");
@@ -59,17 +67,24 @@ export function selectCredentials(
   const usesInstance =
     fallsBackToInstance && metadataDisabled !== "true" && read("AWS_PROFILE") === "";
   const readProfile = sdk.fromIni({ clientConfig, ignoreCache: true });
-  return () =>
-    readProfile().catch((error: unknown) => {
-      const context = "AWS_ACCESS_KEY_ID is not set, and no profile is usable";
-      if (!usesInstance) throw wrapError("config", context, error);
-      return readInstanceRole(`${context} (${getErrorMessage(error)})`);
+  return async (caller) => {
+    if (usesInstance && !(await hasDefaultCredentials())) return readInstanceRole();
+    return readProfile(caller).catch((error: unknown) => {
+      throw wrapError("config", "AWS_ACCESS_KEY_ID is not set, and no profile is usable", error);
     });
+  };
 }
 
-function readInstanceRole(context: string): Promise<AwsCredentials> {
+async function hasDefaultCredentials(): Promise<boolean> {
+  const profiles = await sdk.parseKnownFiles({ ignoreCache: true });
+  return Object.keys(profiles["default"] ?? {}).some((key) => CREDENTIAL_KEY.test(key));
+}
+
+function readInstanceRole(): Promise<AwsCredentials> {
+  const context =
+    "AWS_ACCESS_KEY_ID and a profile are not set, and the instance's role is unusable";
   const readRole = sdk.fromInstanceMetadata();
   return readRole().catch((error: unknown) => {
-    throw wrapError("config", `${context}, nor the instance's role`, error);
+    throw wrapError("config", context, error);
   });
 }

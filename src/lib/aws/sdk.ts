@@ -11,11 +11,13 @@ import {
   S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
+import { partition } from "@aws-sdk/core/client";
 import { fromHttp } from "@aws-sdk/credential-provider-http";
 import { fromIni } from "@aws-sdk/credential-provider-ini";
 import { fromTokenFile } from "@aws-sdk/credential-provider-web-identity";
 import { parseXML } from "@aws-sdk/xml-builder";
 import { Sha256 } from "@smithy/core/checksum";
+import { parseKnownFiles } from "@smithy/core/config";
 import {
   fromInstanceMetadata,
   getInstanceMetadataEndpoint,
@@ -39,5 +41,7 @@ export const sdk = {
   fromInstanceMetadata,
   fromTokenFile,
   getInstanceMetadataEndpoint,
+  parseKnownFiles,
   parseXML,
+  partition,
 };

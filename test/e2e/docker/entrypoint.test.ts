@@ -100,6 +100,16 @@ describe("the image entrypoint", () => {
     );
   });
 
+  it("replaces root's home directory when it changes the user, but keeps another", (t: TestContext) => {
+    if (process.getuid?.() !== 0) return cannotRun(t, "root (users of the image)");
+    chmodSync(directory, 0o755);
+    const home = join(directory, "home");
+    writeFileSync(home, "#!/bin/sh\nprintenv HOME\n", { mode: 0o755 });
+    const env = { KVORUM_PROGRAM: home, CONSUL_UID: "7001" };
+    assert.equal(start(["agent"], { ...env, HOME: "/root" }), "/\n");
+    assert.equal(start(["agent"], { ...env, HOME: "/data" }), "/data\n");
+  });
+
   it("allows ports below 1024 when CONSUL_ALLOW_PRIVILEGED_PORTS is set", (t: TestContext) => {
     if (process.getuid?.() !== 0) return cannotRun(t, "root (users of the image)");
     const capabilities = join(directory, "capabilities");

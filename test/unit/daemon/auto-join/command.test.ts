@@ -24,6 +24,12 @@ describe("auto-join with exec", () => {
     assert.deepEqual(await lookUp(`exec=sh -c "${script}"`), expected);
   });
 
+  it("accepts addresses in quotes, or with a zone", async () => {
+    const words = `'"127.0.0.2"' '"127.0.0.3:9000"' fe80::1%eth0 '"[fe80::2%eth0]:9000"'`;
+    const expected = ["127.0.0.2", "127.0.0.3:9000", "fe80::1", "[fe80::2]:9000"];
+    assert.deepEqual(await lookUp(`exec=echo ${words}`), expected);
+  });
+
   it("reports why a command failed, without its arguments or its standard output", async () => {
     await assert.rejects(lookUp("exec=sh -c 'echo 127.0.0.2; echo denied >&2; exit 3' hunter2"), {
       message: "sh exited with 3: denied",

@@ -1,5 +1,9 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
+import { createWebhookCredentials } from "../../../support/webhooks.ts";
 import { lookUp, serve } from "./support.ts";
 
 const TAG = 'provider=aws tag_key=role tag_value="kv server"';
@@ -56,6 +60,47 @@ async function startCloud(t: TestContext) {
   return cloud;
 }
 
+/** Sets variables that the SDK reads itself, and returns them. */
+function setSdkVariables(t: TestContext, variables: Record<string, string>) {
+  Object.assign(process.env, variables);
+  t.after(() => {
+    for (const name of Object.keys(variables)) delete process.env[name];
+  });
+  return variables;
+}
+
+function writeTempFile(t: TestContext, content: string): string {
+  const directory = createTempDirectory("aws");
+  t.after(() => removeDirectory(directory));
+  writeFileSync(join(directory, "file"), content);
+  return join(directory, "file");
+}
+
+/** Serves STS over HTTPS with a private CA, which it returns. */
+async function startSts(t: TestContext, status = 200): Promise<string> {
+  const { cert, key, caBundle } = await createWebhookCredentials("127.0.0.1");
+  const respond = (_: unknown, body: string) => {
+    const action = new URLSearchParams(body).get("Action");
+    const credentials = `<Credentials><AccessKeyId>STSKEY</AccessKeyId>
+      <SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken></Credentials>`;
+    const result = `<${action}Result>${credentials}</${action}Result>`;
+    return [
+      status,
+      status === 200 ? `<${action}Response>${result}</${action}Response>` : "",
+    ] as const;
+  };
+  setSdkVariables(t, { AWS_ENDPOINT_URL_STS: await serve(t, respond, { cert, key }) });
+  return atob(caBundle);
+}
+
+const ROLE_ARN = "arn:aws:iam::123456789012:role/kv";
+const ROLE_PROFILE = `[default]
+role_arn = ${ROLE_ARN}
+source_profile = base
+[profile base]
+aws_access_key_id = BASEKEY
+aws_secret_access_key = s`;
+
 describe("auto-join with provider=aws [slow]", () => {
   it("lists the running instances with the tag, on all pages", async (t) => {
     const cloud = await startCloud(t);
@@ -94,6 +139,56 @@ describe("auto-join with provider=aws [slow]", () => {
     await assert.rejects(lookUp(TAG, { env }), /has no region.*DISABLED is true/);
     await assert.rejects(lookUp(`${TAG} region=us-east-2`, { env }), /Found no AWS credentials/);
     assert.equal(cloud.metadataRequests, 0);
+  });
+
+  for (const source of ["web identity", "web identity in a profile", "role in a profile"] as const)
+    it(`reaches STS with the lookup's client and CA bundle for a ${source}`, async (t) => {
+      const cloud = await startCloud(t);
+      const files = { "/ca.pem": await startSts(t) };
+      const token = writeTempFile(t, "jwt");
+      const webProfile = `[default]\nrole_arn = ${ROLE_ARN}\nweb_identity_token_file = ${token}`;
+      const profile = source === "role in a profile" ? ROLE_PROFILE : webProfile;
+      const variables =
+        source === "web identity"
+          ? { AWS_WEB_IDENTITY_TOKEN_FILE: token, AWS_ROLE_ARN: ROLE_ARN }
+          : { AWS_CONFIG_FILE: writeTempFile(t, profile) };
+      const env = { ...setSdkVariables(t, variables), AWS_CA_BUNDLE: "/ca.pem" };
+      await lookUp(`${TAG} region=us-east-2 endpoint=${cloud.url}`, { env, files });
+      assert.match(cloud.authorization, /Credential=STSKEY\//);
+    });
+
+  it("uses the instance's role only if the default profile names no credentials", async (t) => {
+    const cloud = await startCloud(t);
+    const options = {
+      env: { AWS_CA_BUNDLE: "/ca.pem" },
+      files: { "/ca.pem": await startSts(t, 403) },
+    };
+    const entry = `${TAG} region=us-east-2 endpoint=${cloud.url}`;
+    setSdkVariables(t, { AWS_CONFIG_FILE: writeTempFile(t, ROLE_PROFILE) });
+    await assert.rejects(lookUp(entry, options), /no profile is usable/);
+    assert.equal(cloud.metadataRequests, 0);
+    setSdkVariables(t, { AWS_CONFIG_FILE: writeTempFile(t, "[default]\nregion = us-east-1") });
+    await lookUp(entry, options);
+    assert.match(cloud.authorization, /Credential=ROLEKEY\//);
+  });
+
+  it("derives the endpoint from the region's partition and the SDK's variables", async () => {
+    const dualStack = { AWS_USE_DUALSTACK_ENDPOINT: "true" };
+    const fips = { AWS_USE_FIPS_ENDPOINT: "true" };
+    // This client sends nothing, and only reports the URL.
+    const web = { request: ({ url }: { url: string }) => Promise.reject(new Error(url)) };
+    for (const [region, env, host] of [
+      ["us-east-2", {}, "ec2.us-east-2.amazonaws.com"],
+      ["cn-north-1", {}, "ec2.cn-north-1.amazonaws.com.cn"],
+      ["eusc-de-east-1", {}, "ec2.eusc-de-east-1.amazonaws.eu"],
+      ["us-east-2", dualStack, "ec2.us-east-2.api.aws"],
+      ["us-east-2", fips, "ec2-fips.us-east-2.amazonaws.com"],
+      ["us-east-2", { ...dualStack, ...fips }, "ec2-fips.us-east-2.api.aws"],
+      ["us-gov-west-1", fips, "ec2.us-gov-west-1.amazonaws.com"],
+    ] as const)
+      await assert.rejects(lookUp(`${TAG} ${KEYS} region=${region}`, { env, web }), {
+        message: `https://${host}/`,
+      });
   });
 
   it("reports the error of EC2 without the credentials that it repeats", async (t) => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import type { TLSSocket } from "node:tls";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { createWebhookCredentials } from "../../../support/webhooks.ts";
 import { lookUp, serve } from "./support.ts";
 
@@ -104,10 +105,15 @@ describe("auto-join with provider=k8s [slow]", () => {
       KUBERNETES_SERVICE_HOST: "127.0.0.1",
       KUBERNETES_SERVICE_PORT: new URL(server).port,
     };
+    const accountFiles = { [`${account}/token`]: "hunter2", [`${account}/ca.crt`]: ca };
+    const denied = { ...accountFiles, "/h/.kube/config": new KvorumError("disk", "EACCES") };
+    for (const env of [{ HOME: "/h" }, { ...pod, KUBECONFIG: "/h/.kube/config" }])
+      await assert.rejects(lookUp("provider=k8s", { env, files: denied }), /EACCES/);
     for (const options of [
+      { env: { ...pod, HOME: "/h" }, files: denied },
       { env: { KUBECONFIG: "/none:/empty:/c" }, files: { "/empty": "", "/c": config } },
       { env: { HOME: "/h" }, files: { "/h/.kube/config": config } },
-      { env: pod, files: { [`${account}/token`]: "hunter2", [`${account}/ca.crt`]: ca } },
+      { env: pod, files: accountFiles },
     ])
       assert.equal((await lookUp("provider=k8s", options)).length, 4);
     await assert.rejects(lookUp("provider=k8s"), /Found no kubeconfig/);

@@ -18,7 +18,7 @@ export async function lookUp(
   {
     files = {},
     ...overrides
-  }: Partial<Omit<LookupContext, "files">> & { files?: Record<string, string> } = {},
+  }: Partial<Omit<LookupContext, "files">> & { files?: Record<string, string | Error> } = {},
 ): Promise<readonly string[]> {
   const { join, warnings } = await loadServerConfig({ retry_join: [entry] });
   assert.ok(join.lookups[0], warnings.join());
@@ -26,7 +26,11 @@ export async function lookUp(
   return lookUpAddresses(join.lookups[0], {
     clock: new ManualClock(),
     files: {
-      read: async (path) => (files[path] === undefined ? undefined : Buffer.from(files[path])),
+      async read(path) {
+        const content = files[path];
+        if (content instanceof Error) throw content;
+        return content === undefined ? undefined : Buffer.from(content);
+      },
     },
     web: {
       request(request) {

@@ -88,6 +88,12 @@ export type LocalService = Omit<ServiceInstance, "createIndex" | "modifyIndex">;
 /** A check in the agent's local state. */
 export type LocalCheck = Omit<Check, "createIndex" | "modifyIndex">;
 
+/** A check's interval and timeout as Go durations. Each is empty if it is not set. */
+export interface CheckTiming {
+  readonly interval: string;
+  readonly timeout: string;
+}
+
 /** A change of a check's status, with the output at that time. */
 export interface CheckTransition {
   /** Unix time in milliseconds. */

@@ -98,7 +98,7 @@ const ENCODED = {
   Session: writeSession(session),
   Node: writeNode(node),
   Instance: writeService(service),
-  Check: writeCheck(check),
+  Check: writeCheck(check, "[]", { interval: "10s", timeout: "1s" }),
   CatalogInstance: writeServiceNode({ node, service }),
   InstanceHealth: writeInstanceWithChecks({ node, service, checks: [check] }),
   NodeServiceMap: writeNodeServices({ node, services: [service] }),

@@ -8,6 +8,8 @@ export interface NormalizedResponse {
 
 const HEADERS = ["content-type", "x-consul-knownleader", "x-consul-effective-consistency"];
 const INDEX = /("(?:Create|Modify)Index": ?|current modify index |index is )(\d+)/g;
+/** The fields of an agent's checks that Consul 1.8.7 lacks. */
+const CHECK_TIMING = /"Interval": ?"[^"]*",\s*"Timeout": ?"[^"]*",\s*(?="Definition")/g;
 const UUID = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g;
 
 /** Normalizes a response for comparison. `address` is the responding server's address. */
@@ -20,6 +22,7 @@ export function normalizeResponse(
   const plain = response.body
     .toString()
     .replaceAll(address, "<address>")
+    .replace(CHECK_TIMING, "")
     .replace(UUID, "<uuid>")
     .replace(INDEX, (_, before: string, index: string) => {
       indexes.push(Number(index));

@@ -1,10 +1,11 @@
 import { type Logger, ProcessPauseTracker } from "../../lib/platform/index.ts";
 import { ConcurrencyLimiter } from "../../lib/util/async/concurrency-limiter.ts";
+import { formatDurationMs } from "../../lib/util/duration.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import {
-  checkFilterType,
+  agentCheckFilterType,
   FilterCache,
   FilterError,
   type FilterPredicate,
@@ -13,8 +14,8 @@ import {
   serviceFilterType,
 } from "../../model/filter/index.ts";
 import {
-  type Check,
   type CheckDefinition,
+  type CheckTiming,
   type CheckTransition,
   decodeCheckDefinition,
   decodeServiceDefinition,
@@ -196,7 +197,14 @@ export class LocalAgent implements AsyncDisposable {
     const current = this.#local.checks();
     const all = includesRemembered ? [...current, ...this.#maintenance.listKept()] : current;
     const test = this.#compileCheckFilter(filter, all.length > 0);
-    return test === undefined ? all : all.filter((check) => test(withZeroIndexes(check)));
+    if (test === undefined) return all;
+    return all.filter((check) => test({ ...check, ...this.getCheckTiming(check.checkId) }));
+  }
+
+  getCheckTiming(checkId: string): CheckTiming {
+    const definition = this.#runs.definition(checkId);
+    const format = (ms = 0): string => (ms === 0 ? "" : formatDurationMs(ms));
+    return { interval: format(definition?.intervalMs), timeout: format(definition?.timeoutMs) };
   }
 
   /** Returns the checks that determine a service instance's health: its own and the node's. */
@@ -351,9 +359,12 @@ export class LocalAgent implements AsyncDisposable {
    * Compiles a check filter. Syntax errors always throw. Other errors throw only if there are
    * checks to filter, because Consul 1.8.7 detects those errors only during evaluation.
    */
-  #compileCheckFilter(expression: string, hasChecks: boolean): FilterPredicate<Check> | undefined {
+  #compileCheckFilter(
+    expression: string,
+    hasChecks: boolean,
+  ): FilterPredicate<LocalCheck & CheckTiming> | undefined {
     try {
-      return this.#filters.get(expression, checkFilterType);
+      return this.#filters.get(expression, agentCheckFilterType);
     } catch (error) {
       if (!(error instanceof FilterError)) throw error;
       if (error instanceof FilterSyntaxError)

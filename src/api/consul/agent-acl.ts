@@ -151,6 +151,8 @@ function guardedLocal(
             ? authorizer.allows("node", nodeName, "read")
             : authorizer.allows("service", serviceName, "read"),
         ),
+    // Only called for the checks that `checks` has returned.
+    getCheckTiming: (checkId) => local.getCheckTiming(checkId),
     // Read access to a service includes the node checks that affect its health.
     checksOf(serviceId) {
       const name = getServiceName(serviceId);

@@ -12,6 +12,7 @@ import type {
   CacheControl,
   CachedMethod,
   CheckDefinition,
+  CheckTiming,
   CheckTransition,
   FireEventRequest,
   KubernetesEndpoint,
@@ -93,6 +94,7 @@ export interface LocalServiceRegistry {
   services(filter: string): readonly LocalService[];
   /** With `includesRemembered`, also lists the maintenance checks of deregistered instances. */
   checks(filter: string, options?: { readonly includesRemembered: boolean }): readonly LocalCheck[];
+  getCheckTiming(checkId: string): CheckTiming;
   /** Returns the checks that determine an instance's health: its own and the node's. */
   checksOf(serviceId: string): readonly LocalCheck[];
   /** Returns a service and its content hash. */

@@ -2,6 +2,7 @@ import { formatDuration } from "../../lib/util/duration.ts";
 import { type JsonObject, quoteJson } from "../../lib/util/json.ts";
 import { memoizeRecurring } from "../../lib/util/memoize.ts";
 import { mapValues } from "../../lib/util/objects.ts";
+import type { CheckTiming } from "../agent.ts";
 import type { Check } from "../catalog.ts";
 import {
   type DecodedValue,
@@ -20,11 +21,19 @@ import { writeJsonList, writeStoredJson, writeStringList } from "./write.ts";
 
 /**
  * Encodes a check as Consul 1.8.7 does. Unset tags are an empty list by default, and `null` in
- * transaction responses.
+ * transaction responses. Later versions add `timing`, which only the check's agent knows.
  */
-export function writeCheck(check: Check, nilTags: "[]" | "null" = "[]"): string {
+export function writeCheck(
+  check: Check,
+  nilTags: "[]" | "null" = "[]",
+  timing?: CheckTiming,
+): string {
+  const times =
+    timing === undefined
+      ? ""
+      : `"Interval":${quoteJson(timing.interval)},"Timeout":${quoteJson(timing.timeout)},`;
   const tags = check.serviceTags.length === 0 ? nilTags : writeStringList(check.serviceTags);
-  return `{"Node":${quoteJson(check.node)},"CheckID":${quoteJson(check.checkId)},"Name":${quoteJson(check.name)},"Status":${quoteJson(check.status)},"Notes":${quoteJson(check.notes)},"Output":${quoteJson(check.output)},"ServiceID":${quoteJson(check.serviceId)},"ServiceName":${quoteJson(check.serviceName)},"ServiceTags":${tags},"Type":${quoteJson(check.type)},"Definition":${writeStoredJson(check.definition)},"CreateIndex":${check.createIndex},"ModifyIndex":${check.modifyIndex}}`;
+  return `{"Node":${quoteJson(check.node)},"CheckID":${quoteJson(check.checkId)},"Name":${quoteJson(check.name)},"Status":${quoteJson(check.status)},"Notes":${quoteJson(check.notes)},"Output":${quoteJson(check.output)},"ServiceID":${quoteJson(check.serviceId)},"ServiceName":${quoteJson(check.serviceName)},"ServiceTags":${tags},"Type":${quoteJson(check.type)},${times}"Definition":${writeStoredJson(check.definition)},"CreateIndex":${check.createIndex},"ModifyIndex":${check.modifyIndex}}`;
 }
 
 export function writeChecks(checks: readonly Check[]): string {

@@ -6,7 +6,7 @@ import {
   quoteJson,
   writeJson,
 } from "../../lib/util/json.ts";
-import type { LocalCheck, LocalService } from "../agent.ts";
+import type { CheckTiming, LocalCheck, LocalService } from "../agent.ts";
 import { writeAddresses } from "./catalog.ts";
 import { writeCheck } from "./check.ts";
 import { writePortsField } from "./ports.ts";
@@ -45,9 +45,13 @@ export function writeAgentService(service: LocalService, contentHash = ""): stri
 }
 
 /** Encodes the `agent/checks` response, keyed by check ID. */
-export function writeAgentChecks(checks: readonly LocalCheck[]): string {
-  return writeJsonMap(Object.fromEntries(checks.map((check) => [check.checkId, check])), (check) =>
-    writeCheck({ ...check, createIndex: 0, modifyIndex: 0 }),
+export function writeAgentChecks(
+  checks: readonly LocalCheck[],
+  getTiming: (checkId: string) => CheckTiming,
+): string {
+  const byId = Object.fromEntries(checks.map((check) => [check.checkId, check]));
+  return writeJsonMap(byId, (check) =>
+    writeCheck({ ...check, createIndex: 0, modifyIndex: 0 }, "[]", getTiming(check.checkId)),
   );
 }
 

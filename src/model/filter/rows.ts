@@ -3,7 +3,9 @@ import type {
   CatalogNode,
   CatalogNodeDetails,
   Check,
+  CheckTiming,
   InstanceWithChecks,
+  LocalCheck,
   ServiceInstance,
   ServiceWithNode,
 } from "../index.ts";
@@ -128,6 +130,7 @@ export const serviceFilterType: FilterType<ServiceInstance> = createStructFilter
   TaggedAddresses: filterField((row) => row.taggedAddresses, createMapFilterType(taggedPort)),
   Meta: filterField((row) => row.meta, createMapFilterType(stringFilterType)),
   Port: filterField((row) => row.port, integerFilterType),
+  SocketPath: filterField((row) => row.socketPath ?? "", stringFilterType),
   Weights: filterField((row) => row.weights, weights),
   EnableTagOverride: filterField((row) => row.enableTagOverride, booleanFilterType),
   Proxy: filterField((row) => row.proxy, proxyFilterType),
@@ -157,6 +160,7 @@ export const serviceNodeFilterType: FilterType<ServiceWithNode> = createStructFi
   ServiceWeights: filterField(({ service }) => service.weights, weights),
   ServiceMeta: filterField(({ service }) => service.meta, createMapFilterType(stringFilterType)),
   ServicePort: filterField(({ service }) => service.port, integerFilterType),
+  ServiceSocketPath: filterField(({ service }) => service.socketPath ?? "", stringFilterType),
   ServiceEnableTagOverride: filterField(
     ({ service }) => service.enableTagOverride,
     booleanFilterType,
@@ -165,8 +169,7 @@ export const serviceNodeFilterType: FilterType<ServiceWithNode> = createStructFi
   ServiceConnect: filterField(({ service }) => service.connect, connectFilterType),
 });
 
-/** Filterable fields of a health check. As in Consul, the check definition is not filterable. */
-export const checkFilterType: FilterType<Check> = createStructFilterType({
+const CHECK_FIELDS: Readonly<Record<string, FilterType<LocalCheck>>> = {
   Node: filterField((row) => row.node, stringFilterType),
   CheckID: filterField((row) => row.checkId, stringFilterType),
   Name: filterField((row) => row.name, stringFilterType),
@@ -177,6 +180,16 @@ export const checkFilterType: FilterType<Check> = createStructFilterType({
   ServiceName: filterField((row) => row.serviceName, stringFilterType),
   ServiceTags: filterField((row) => row.serviceTags, stringListFilterType),
   Type: filterField((row) => row.type, stringFilterType),
+};
+
+/** Filterable fields of a health check. As in Consul, the check definition is not filterable. */
+export const checkFilterType: FilterType<Check> = createStructFilterType(CHECK_FIELDS);
+
+/** Filterable fields of a check in an `agent/checks` result. */
+export const agentCheckFilterType: FilterType<LocalCheck & CheckTiming> = createStructFilterType({
+  ...CHECK_FIELDS,
+  Interval: filterField((row: CheckTiming) => row.interval, stringFilterType),
+  Timeout: filterField((row: CheckTiming) => row.timeout, stringFilterType),
 });
 
 /** Filterable fields of a `health/service` result. */

@@ -25,6 +25,8 @@ const NEWER_HEADERS = [
   "x-consul-query-backend",
   "x-consul-results-filtered-by-acls",
 ];
+/** The same holds for these fields of the checks in `/v1/agent/checks`. */
+const NEWER_CHECK_FIELDS = ["Interval", "Timeout"];
 const INDEX_FIELDS = ["CreateIndex", "ModifyIndex"];
 const VERSION_FIELDS = [
   "Version",
@@ -123,7 +125,7 @@ export class Normalizer {
         indent: /^[[{]\n( +)\S/.exec(text)?.[1]?.length ?? 0,
         newline_at_end: text.endsWith("\n"),
       };
-      const selected = pickFields(this.#keepOwnItems(step, json), step.pick);
+      const selected = pickFields(this.#keepOwnItems(step, omitNewerFields(step, json)), step.pick);
       return {
         ...(step.format ? { format } : {}),
         body: step.shape ? describeShape(selected, step) : this.#json(step, selected),
@@ -230,6 +232,14 @@ function lowestCreateIndex(value: unknown): number {
 /** Consul uses the indexes 0 and 1 to mean "no data", so these two values are not normalized. */
 function markIndex(index: number): string | number {
   return Number.isInteger(index) && index > 1 ? mark("idx", index) : index;
+}
+
+function omitNewerFields(step: Step, json: unknown): unknown {
+  if (!step.do?.includes("/v1/agent/checks") || !isObject(json)) return json;
+  const isOlder = ([name]: readonly [string, unknown]) => !NEWER_CHECK_FIELDS.includes(name);
+  return mapValues(json, (check) =>
+    isObject(check) ? Object.fromEntries(Object.entries(check).filter(isOlder)) : check,
+  );
 }
 
 function pickFields(json: unknown, fields: readonly string[] | undefined): unknown {

@@ -90,6 +90,12 @@ export const HEALTH_PAGE: Page = {
           STRING,
           "`http`, `tcp`, `udp`, `grpc`, `h2ping`, `script`, `docker`, `ttl`, `alias`, `maintenance` or empty",
         ],
+        Interval: [STRING, "Only in `/v1/agent/checks`: its interval, or empty", "optional"],
+        Timeout: [
+          STRING,
+          "Only in `/v1/agent/checks`: its timeout, or empty for the default",
+          "optional",
+        ],
         Definition: [
           ref("CatalogCheckDefinition"),
           "Empty unless the check was registered directly in the catalog",

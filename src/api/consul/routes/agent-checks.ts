@@ -34,6 +34,7 @@ const localRoutes = createLocalRegistryRoutes({
   list: (context, filter, { query }) =>
     writeAgentChecks(
       context.agent.local.checks(filter, { includesRemembered: query.has("remembered") }),
+      (checkId) => context.agent.local.getCheckTiming(checkId),
     ),
   remove: (context, call) => context.agent.local.deregisterCheck(call.name),
 });

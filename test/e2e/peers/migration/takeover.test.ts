@@ -31,12 +31,14 @@ async function readAgent(host: Host): Promise<unknown> {
   const { Config } = await host.get<{ Config: { NodeID: string } }>("agent/self");
   const rings = await host.get<{ Keys: object }[]>("operator/keyring");
   const headers = { "X-Consul-Token": "" };
+  const checks = await host.get<Record<string, object>>("agent/checks");
   return {
     id: Config.NodeID,
     keys: rings.map(({ Keys }) => Keys),
     defaultToken: await host.api.json("GET", "/v1/acl/token/self", { headers }),
     services: await host.get("agent/services"),
-    checks: await host.get("agent/checks"),
+    // Consul 1.8.7 lacks these two fields.
+    checks: Object.values(checks).map((check) => ({ ...check, Interval: "", Timeout: "" })),
   };
 }
 

@@ -96,6 +96,34 @@ describe("the API of current Consul", () => {
     assert.equal((await send("POST operator/raft/transfer-leader", undefined, "")).status, 403);
   });
 
+  it("returns and filters the interval and the timeout of an agent's checks", async () => {
+    const TCP = await listen(createServer());
+    await json("PUT agent/check/register", {
+      Name: "slow",
+      TCP,
+      Interval: "90s",
+      Timeout: "500ms",
+    });
+    await json("PUT agent/check/register", { Name: "beat", TTL: "1m" });
+    const { slow, beat } = await json("GET agent/checks");
+    assert.deepEqual([slow.Interval, slow.Timeout], ["1m30s", "500ms"]);
+    assert.deepEqual([beat.Interval, beat.Timeout], ["", ""]);
+    for (const filter of ['Interval=="1m30s"', 'Timeout=="500ms"'])
+      assert.deepEqual(Object.keys(await json(`GET agent/checks?filter=${filter}`)), ["slow"]);
+    for (const id of ["slow", "beat"]) await json(`PUT agent/check/deregister/${id}`);
+  });
+
+  it("filters instances by their socket", async () => {
+    for (const ID of ["a", "b"])
+      await json("PUT agent/service/register", { ID, Name: "local", SocketPath: `/${ID}` });
+    for (const path of [
+      "agent/services?filter=SocketPath",
+      "catalog/service/local?filter=ServiceSocketPath",
+      "health/service/local?filter=Service.SocketPath",
+    ])
+      assert.equal(Object.values(await json(`GET ${path}=="/a"`)).length, 1, path);
+  });
+
   it("filters the list of services", async () => {
     await json("PUT catalog/register", {
       Node: "e",

@@ -525,6 +525,7 @@ const AGENT: AgentApi = {
     registerCheck: async () => undefined,
     deregisterCheck: async () => undefined,
     report: async () => undefined,
+    getCheckTiming: () => ({ interval: "", timeout: "" }),
     transitions: () => [{ at: 1, from: "critical", to: "passing", output: "ok" }],
     serviceMaintenance: async () => undefined,
     nodeMaintenance: async () => undefined,

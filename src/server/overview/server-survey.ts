@@ -78,6 +78,22 @@ export function findRemoteLeader(
   return servers.find(({ id }) => id !== settings.id && ids.includes(id));
 }
 
+/** Returns the leader of this server's own cluster, if that has removed this server. */
+export function findRemovingLeader(
+  { raft, settings }: ServerContext,
+  survey: readonly SurveyResult[] = [],
+): SurveyResult | undefined {
+  const { configuration, lastLogIndex } = raft.status();
+  if (raft.fault !== undefined || lastLogIndex === 0) return undefined;
+  return survey.find(
+    ({ stats }) =>
+      stats?.raft?.role === "leader" &&
+      stats.epoch === configuration.epoch &&
+      stats.lastIndex >= lastLogIndex &&
+      !stats.servers.includes(settings.id),
+  );
+}
+
 /**
  * Returns how long this server has had no leader. If it started during the outage, returns the
  * period of the server that lost its leader last or, if all have restarted, the longest period.

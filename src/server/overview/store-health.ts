@@ -20,7 +20,12 @@ import type { Member } from "../member.ts";
 import { canCommit, WRITE_OVERDUE_MS } from "../replication-monitor.ts";
 import { explainMissingData } from "../verification/problems.ts";
 import { buildJobProblems } from "./job-problems.ts";
-import { findLeaderlessPeriod, findRemoteLeader, type SurveyResult } from "./server-survey.ts";
+import {
+  findLeaderlessPeriod,
+  findRemoteLeader,
+  findRemovingLeader,
+  type SurveyResult,
+} from "./server-survey.ts";
 import { listServingProblems } from "./serving-problems.ts";
 
 const OVERDUE_SECONDS = WRITE_OVERDUE_MS / 1_000;
@@ -191,7 +196,8 @@ export function findWriteOutage(
   evidence: StoreEvidence,
 ): ClusterProblem | undefined {
   if (findRemoteLeader(context, evidence.survey) !== undefined) return undefined;
-  if (!context.raft.status().leader?.address) return buildNoLeaderProblem(context, evidence);
+  if (!context.raft.status().leader?.address)
+    return { ...buildNoLeaderProblem(context, evidence), ...explainRemoval(context, evidence) };
   if (evidence.replication?.isStalled !== true) return undefined;
   const voters = listServers(context, evidence).filter(({ isVoter }) => isVoter);
   const late = voters.filter(({ state }) => state !== "current");
@@ -239,6 +245,17 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
     ...(!evidence.canReadNode(context.settings.nodeName) && explainMissingData(context)),
     ...(period && { Since: now - period.durationMs }),
     ...(period?.isSinceStart && { MayBeOlder: true }),
+  };
+}
+
+/** Returns the reason and the remedies for a removed server, whose cluster needs no recovery. */
+function explainRemoval(context: ServerContext, evidence: StoreEvidence): Partial<ClusterProblem> {
+  const leader = findRemovingLeader(context, evidence.survey);
+  if (leader === undefined) return {};
+  const node = evidence.canReadNode(leader.name) ? leader.name : leader.address;
+  return {
+    ...toProblemText(explain("server-removed")),
+    Remedies: [explain("fix-inspect-node", { node, command: "kvorum status" })],
   };
 }
 

@@ -332,6 +332,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "У него нет связи с лидером {node}, хотя у других серверов она есть. Проверьте сеть между ними",
     zh: "它与领导者 {node} 失去联系，但其他服务器仍有联系。请检查两者之间的网络",
   },
+  "server-removed": {
+    ru: "У других серверов есть лидер, а этот сервер удалён. После node rm выполните на нём kvorum swarm leave --force и kvorum swarm join",
+    zh: "其他服务器有领导者，此服务器已被移除。node rm 之后，请在其上运行 kvorum swarm leave --force 和 kvorum swarm join",
+  },
   "fix-read-exit": {
     ru: "Чтобы узнать причину остановки, прочитайте журнал на {node}. При установке из пакета выполните там: {command}",
     zh: "要了解停止原因，请查看 {node} 上的日志。若通过软件包安装，请在该节点运行：{command}",

@@ -30,6 +30,31 @@ describe("a server that was removed [slow]", () => {
         await site.until("status is OK", async () => (await site.listProblems(kept)).length === 0);
       }));
 
+  it("is told to join again after node rm, and not to recover", () =>
+    runSite({ featureNames: ["engine"] }, async (site) => {
+      const { world, servers } = site;
+      const [removed, kept] = servers.filter((server) => server !== world.leader());
+      assert.ok(removed && kept);
+      const path = `/v1/engine/nodes/${removed.name}`;
+      await site.until("it is a node", async () => (await kept.http("GET", path)).status === 200);
+      site.kill(removed);
+      await world.scheduler.sleep(30_000);
+      const node = await kept.http("GET", path);
+      const { Spec, Version } = node.json<{ Spec: object; Version: { Index: number } }>();
+      const body = { ...Spec, Role: "worker" };
+      await kept.http("POST", `${path}/update?version=${Version.Index}`, { body });
+      const remove = () => kept.http("DELETE", `${path}?force=1`);
+      await site.until("it is removed", async () => (await remove()).status === 200);
+      removed.start();
+      await world.scheduler.sleep(30_000);
+      const [problem] = await site.listProblems(removed);
+      assert.deepEqual(
+        problem?.Remedies?.map(({ Code }) => Code),
+        ["fix-inspect-node"],
+      );
+      assert.equal(problem.Reason?.Code, "server-removed");
+    }));
+
   it("is not joined again and again by a server that restarts", () =>
     runSite({}, async (site) => {
       const { kept } = await forceOut(site);

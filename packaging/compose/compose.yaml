@@ -13,6 +13,7 @@ x-server: &server
     - sh
   command: agent
   depends_on:
+    backup-directory: { condition: service_completed_successfully }
     gossip-key: { condition: service_completed_successfully }
   restart: unless-stopped
   # Longer than the agent's shutdown timeout, so that Docker does not kill it.
@@ -26,7 +27,7 @@ x-server: &server
         "retry_join": ["server1", "server2", "server3"],
         "client_addr": "0.0.0.0",
         "ui": true,
-        "backup": { "directory": "${KVORUM_BACKUP:-/backups}", "continuous": true }
+        "backup": { "directory": "${KVORUM_BACKUP:-/backups/store}", "continuous": true }
       }
     AWS_ACCESS_KEY_ID:
     AWS_SECRET_ACCESS_KEY:
@@ -45,17 +46,40 @@ services:
     <<: *server
     hostname: server1
     ports: ["127.0.0.1:8500:8500"]
-    volumes: ["server1:/consul/data", "backups:/backups", "gossip:/gossip:ro"]
+    volumes: ["server1:/consul/data", "./backups:/backups:z", "gossip:/gossip:ro"]
   server2:
     <<: *server
     hostname: server2
     ports: ["127.0.0.1:8510:8500"]
-    volumes: ["server2:/consul/data", "backups:/backups", "gossip:/gossip:ro"]
+    volumes: ["server2:/consul/data", "./backups:/backups:z", "gossip:/gossip:ro"]
   server3:
     <<: *server
     hostname: server3
     ports: ["127.0.0.1:8520:8500"]
-    volumes: ["server3:/consul/data", "backups:/backups", "gossip:/gossip:ro"]
+    volumes: ["server3:/consul/data", "./backups:/backups:z", "gossip:/gossip:ro"]
+
+  # Creates ./backups/store with its marker, once, and exits. It never marks an existing directory,
+  # and never replaces one that the servers have used, because either may be a missing share.
+  backup-directory:
+    image: ${KVORUM_IMAGE:-kvorum}
+    network_mode: none
+    environment:
+      KVORUM_BACKUP:
+    volumes:
+      - ./backups:/backups:z
+      - server1:/servers/1:ro
+      - server2:/servers/2:ro
+      - server3:/servers/3:ro
+    command:
+      - sh
+      - -ec
+      - |
+        cd /backups
+        if [ -n "$$KVORUM_BACKUP" ] || [ -e store ] || [ -L store ]; then exit 0; fi
+        if grep -qsx /backups/store /servers/*/backup-destination; then exit 0; fi
+        install -d -o kvorum -g kvorum -m 700 .new
+        install -o kvorum -g kvorum -m 600 /dev/null .new/.kvorum-dc1.marker
+        mv .new store
 
   # Generates the key that admits agents, once, and exits.
   gossip-key:
@@ -112,4 +136,3 @@ volumes:
   server1:
   server2:
   server3:
-  backups:

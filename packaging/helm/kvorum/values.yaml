@@ -52,8 +52,8 @@ acl:
 # Further settings of the servers, which override those of the chart.
 config: {}
 
-# If true, refuses an upgrade while replacing one more server would cost the quorum. Recommended.
-checkQuorum: false
+# Refuses an upgrade while replacing one more server would cost the quorum.
+checkQuorum: true
 
 clients:
   # Runs a client agent on each node. Applications register their services through it.

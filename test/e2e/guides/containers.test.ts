@@ -201,7 +201,9 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
 
   it("enables TLS and ACLs, and stops all servers cleanly", async (t) => {
     if (MISSING !== undefined) return cannotRun(t, MISSING);
-    await run("docker compose down --volumes && : > .env && docker compose up --wait");
+    await run(
+      "docker compose down --volumes && rm -rf backups && : > .env && docker compose up --wait",
+    );
     await follow("TLS and access control");
     await untilSucceeds("the management token works", () =>
       run("docker compose exec server1 kvorum kv put a b"),
@@ -211,12 +213,29 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
     await assert.rejects(run("docker compose exec server1 curl server2:8500/livez"), { code: 7 });
     assert.match(await run("docker compose exec server1 kvorum info"), /encrypted = true/);
     await run("docker compose stop");
-    assert.equal(await run("docker compose ps --all --format '{{.ExitCode}}'"), "0\n".repeat(4));
+    assert.equal(await run("docker compose ps --all --format '{{.ExitCode}}'"), "0\n".repeat(5));
+  });
+
+  it("keeps its backups on the host, and marks no directory that may be a missing share", async (t) => {
+    if (MISSING !== undefined) return cannotRun(t, MISSING);
+    await run("docker compose down --volumes && rm -rf backups && : > .env");
+    await run(
+      "docker compose up --wait && docker compose exec server1 kvorum kv put greeting hello",
+    );
+    await untilSucceeds("the backup has the key", () => run("grep -rq greeting backups/store"));
+    await run("docker compose down && mv backups/store share");
+    await run("docker compose run --rm backup-directory && test ! -e backups/store");
+    await run("docker compose down --volumes && mkdir backups/store && docker compose up --detach");
+    await until("the servers wait for the share", async () =>
+      (await run("docker compose logs server1")).includes("neither backups nor a marker"),
+    );
+    await run("docker compose down --volumes && rmdir backups/store && mv share backups/store");
+    await follow("Recover from the bucket");
   });
 
   it("uses a given key, and generates none for servers that have saved another", async (t) => {
     if (MISSING !== undefined) return cannotRun(t, MISSING);
-    await run("docker compose down --volumes && : > .env");
+    await run("docker compose down --volumes && rm -rf backups && : > .env");
     const key = randomBytes(32).toString("base64");
     await run(`KVORUM_GOSSIP_KEY=${key} docker compose up --wait`);
     assert.equal(await readKey(), key);
@@ -233,7 +252,7 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
     if (program === undefined) return;
     const release = dirname(dirname(program));
     await buildImage(daemon, join(directory, "old"), "kvorum:old", release);
-    await run("docker compose down --volumes && : > .env");
+    await run("docker compose down --volumes && rm -rf backups && : > .env");
     const oldFile = join(release, "packaging/compose/compose.yaml");
     await run(`KVORUM_IMAGE=kvorum:old docker compose --file ${oldFile} up --wait`);
     const writer = start("upgrade-writer", "bash", ["-c", WRITER]);
@@ -247,5 +266,8 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
     await waitForWrites(writer, 10);
     await writer.kill();
     assert.deepEqual(await listLostWrites(listWrites(writer)), []);
+    await untilSucceeds("the backup has moved to the host", () =>
+      run("ls backups/store/*.snap && docker compose exec server1 kvorum status"),
+    );
   });
 });

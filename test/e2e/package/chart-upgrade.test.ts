@@ -76,7 +76,7 @@ class Release implements AsyncDisposable {
     const config = await this.readConfig();
     for (const pod of SERVERS) this.#startPod(pod, program, config);
     await this.#checkServers();
-    await this.#reportRollout();
+    await this.reportRollout();
   }
 
   /** Replaces one server at a time, and writes while each is down. */
@@ -90,7 +90,7 @@ class Release implements AsyncDisposable {
       this.#startPod(pod, program, config);
       await this.#checkServers();
     }
-    await this.#reportRollout();
+    await this.reportRollout();
   }
 
   async holdUpgrade(): Promise<void> {
@@ -163,9 +163,20 @@ class Release implements AsyncDisposable {
     return JSON.parse(await run(KUBECTL, ["get", "statefulset", this.#name, "-o=json"]));
   }
 
-  async #reportRollout(): Promise<void> {
+  /** Reports that the first server is down, while the last, which an update replaces first, is up. */
+  async reportFirstServerDown(): Promise<void> {
+    const pod = `${this.#name}-2`;
+    await run(KUBECTL, ["create", "serviceaccount", "default"]);
+    await run(KUBECTL, ["run", pod, "--image=kvorum"]);
+    const status = { conditions: [{ type: "Ready", status: "True" }] };
+    const patch = ["--subresource=status", "--type=merge", "-p", JSON.stringify({ status })];
+    await run(KUBECTL, ["patch", "pod", pod, ...patch]);
+    await this.reportRollout(2);
+  }
+
+  async reportRollout(readyReplicas = 3): Promise<void> {
     const observedGeneration = (await this.#readStatefulSet()).metadata.generation;
-    const status = { observedGeneration, replicas: 3, readyReplicas: 3, updatedReplicas: 3 };
+    const status = { observedGeneration, replicas: 3, readyReplicas, updatedReplicas: 3 };
     const patch = ["--subresource=status", "--type=merge", "-p", JSON.stringify({ status })];
     await run(KUBECTL, ["patch", "statefulset", this.#name, ...patch]);
   }
@@ -199,6 +210,16 @@ inNamespace("the chart manages the gossip key", { file: import.meta.url, tools: 
       const other = new Release("other");
       await other.upgrade("--install");
       assert.notEqual(await other.readSecret(), key);
+    });
+
+    it("is not rolled out by default if that would cost the quorum", async () => {
+      const release = new Release("quorum");
+      await release.upgrade("--install");
+      await release.reportFirstServerDown();
+      await assert.rejects(release.upgrade(), /Only 2 of 3 servers are ready/);
+      await release.upgrade("--set=checkQuorum=false");
+      await release.reportRollout();
+      await release.upgrade("--reset-values");
     });
 
     it("is not generated for servers that use another", async () => {

@@ -4,8 +4,8 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
-import { parse, parseAllDocuments } from "yaml";
-import { ROOT, readProjectFile } from "../../architecture/files.ts";
+import { parseAllDocuments } from "yaml";
+import { ROOT } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
@@ -88,10 +88,6 @@ it("the chart refuses two gossip keys, and an unknown step", (t) => {
   if (HELM === undefined) return cannotRun(t, "root and Helm");
   assert.throws(() => render(HELM, `${KEY},gossip.key=a`), /Set only one/);
   assert.throws(() => render(HELM, `${KEY},gossip.step=4`), /must be 1, 2 or 3/);
-});
-
-it("the chart's quorum check is opt-in", () => {
-  assert.equal(parse(readProjectFile("packaging/helm/kvorum/values.yaml")).checkQuorum, false);
 });
 
 it("the chart requires separate credentials for client agents", (t) => {

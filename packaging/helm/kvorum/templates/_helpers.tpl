@@ -49,7 +49,7 @@ server: true
 ui: true
 bootstrap_expect: {{ .Values.replicas }}
 {{- with .Values.backup.url }}
-backup: { directory: {{ quote . }}, continuous: true }
+backup: { directory: {{ quote . }} }
 {{- end }}
 {{- if .Values.acl.secretName }}
 acl:

@@ -1,4 +1,5 @@
 import type { RuntimeConfig } from "../daemon/config/index.ts";
+import type { JobSupervisor } from "../lib/platform/index.ts";
 import { getErrorMessage } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { LogFile } from "./log-file.ts";
@@ -10,12 +11,14 @@ import { LogFile } from "./log-file.ts";
 export function openAuditLog(
   sinks: RuntimeConfig["audit"],
   scope: Scope,
+  jobs: JobSupervisor,
   onError: (text: string) => void,
 ): ((text: string) => void) | undefined {
   if (sinks.length === 0) return undefined;
   const files = sinks.map(({ path, rotateBytes, rotateMs, rotateMaxFiles }) => {
     const file = new LogFile(path, {
       onError: (error) => onError(`==> Cannot write the audit log: ${getErrorMessage(error)}`),
+      job: jobs.add({ name: "audit log", isPassive: true }),
       rotation: { bytes: rotateBytes, ms: rotateMs, maxFiles: rotateMaxFiles },
       mode: 0o600,
       describeDropped: (count) => JSON.stringify({ event_type: "dropped", payload: { count } }),

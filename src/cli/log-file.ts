@@ -1,6 +1,6 @@
 import { type FileHandle, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
-import { realClock } from "../lib/platform/index.ts";
+import { type Job, realClock } from "../lib/platform/index.ts";
 
 /**
  * Maximum size of buffered lines, about an hour of output from a quiet agent. Beyond it, the oldest
@@ -13,6 +13,8 @@ const RETRY_MS = 250;
 export interface LogFileOptions {
   /** Called for the first error in each series of failed writes. */
   readonly onError: (error: unknown) => void;
+  /** Records the outcome of each write, because a lost log cannot report that itself. */
+  readonly job: Job;
   readonly rotation: LogRotationPolicy;
   /** Permissions of a new file. */
   readonly mode?: number;
@@ -82,7 +84,9 @@ export class LogFile {
         file = undefined;
       }
       this.#failing = false;
+      this.#options.job.recordSuccess();
     } catch (error) {
+      this.#options.job.recordFailure(error);
       if (!this.#failing) this.#options.onError(error);
       this.#failing = true;
     } finally {

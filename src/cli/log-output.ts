@@ -1,5 +1,5 @@
 import type { RuntimeConfig } from "../daemon/config/index.ts";
-import type { LogLevel } from "../lib/platform/index.ts";
+import type { Job, JobSupervisor, LogLevel } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Terminal } from "./command.ts";
 import { addJournaldPriority, isJournaldStream } from "./journald.ts";
@@ -13,8 +13,10 @@ import { SyslogWriter } from "./syslog.ts";
 export class LogOutput {
   readonly #terminal: Terminal;
   readonly #file: LogFile | undefined;
+  readonly #jobs: JobSupervisor;
   readonly #isJournal: boolean;
   #syslog: SyslogWriter | undefined;
+  #syslogJob: Job | undefined;
   #buffered: string[] | undefined = [];
 
   constructor(
@@ -25,8 +27,10 @@ export class LogOutput {
       rotateMs,
       rotateMaxFiles,
     }: Pick<RuntimeConfig["log"], "file" | "rotateBytes" | "rotateMs" | "rotateMaxFiles">,
+    jobs: JobSupervisor,
   ) {
     this.#terminal = terminal;
+    this.#jobs = jobs;
     this.#isJournal = isJournaldStream(1, terminal.env);
     const onError = (error: unknown): void =>
       terminal.error(`==> Cannot write the log file: ${getErrorMessage(error)}`);
@@ -34,12 +38,18 @@ export class LogOutput {
     this.#file =
       file === ""
         ? undefined
-        : new LogFile(file.endsWith("/") ? `${file}kvorum.log` : file, { onError, rotation });
+        : new LogFile(file.endsWith("/") ? `${file}kvorum.log` : file, {
+            onError,
+            rotation,
+            job: jobs.add({ name: "log file", isPassive: true }),
+          });
   }
 
   readonly write = (text: string, level: LogLevel = "info"): void => {
     this.#file?.write(text);
-    this.#syslog?.write(text, level);
+    const syslogError = this.#syslog?.write(text, level);
+    if (syslogError === undefined) this.#syslogJob?.recordSuccess();
+    else this.#syslogJob?.recordFailure(syslogError);
     const line = this.#isJournal
       ? addJournaldPriority(indentLogLine(text), level)
       : indentLogLine(text);
@@ -60,6 +70,7 @@ export class LogOutput {
       this.#terminal.error(`==> Cannot write to syslog: ${reason}`);
     try {
       this.#syslog = await SyslogWriter.open(facility, report);
+      this.#syslogJob = this.#jobs.add({ name: "syslog", isPassive: true });
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       report(error.message);

@@ -54,7 +54,8 @@ export class SyslogWriter implements Disposable {
     );
   }
 
-  write(text: string, level: LogLevel): void {
+  /** Returns the error if the line was dropped. */
+  write(text: string, level: LogLevel): string | undefined {
     const error = this.#socket.send(
       Buffer.from(
         `<${this.#facility * 8 + SYSLOG_PRIORITIES[level]}>kvorum[${process.pid}]: ${text.trimEnd()}`,
@@ -62,6 +63,7 @@ export class SyslogWriter implements Disposable {
     );
     if (error !== undefined && !this.#isFailing) this.#onError(error);
     this.#isFailing = error !== undefined;
+    return error;
   }
 
   [Symbol.dispose](): void {

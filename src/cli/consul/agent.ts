@@ -23,6 +23,8 @@ import {
   createRealPlatform,
   dumpMetricsOnSignal,
   getCurrentProcessInfo,
+  JobSupervisor,
+  realClock,
   releaseMemoryAfterBursts,
   retainTickObject,
   trimMallocWhenQuiet,
@@ -103,13 +105,15 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   await using scope = new Scope((name, error) =>
     terminal.error(`==> ${name}: ${getErrorMessage(error)}`),
   );
-  const log = new LogOutput(terminal, config.log);
+  const jobs = new JobSupervisor(realClock);
+  const log = new LogOutput(terminal, config.log, jobs);
   scope.defer(() => log.close());
   if (config.log.syslog) await log.openSyslog(config.log.syslogFacility);
   const platform = createRealPlatform(scope, {
     log: { level: config.log.level, json: config.log.json, write: log.write },
-    audit: openAuditLog(config.audit, scope, (text) => terminal.error(text)),
+    audit: openAuditLog(config.audit, scope, jobs, (text) => terminal.error(text)),
     metrics: buildMetricsOptions(config),
+    jobs,
   });
   scope.use(dumpMetricsOnSignal(platform.metricsView, (text) => terminal.error(text.trimEnd())));
   for (const warning of config.warnings) platform.log.logger.warn(warning);

@@ -75,6 +75,8 @@ export interface RealPlatformOptions {
   };
   /** Receives each audit record, including its newline. Must not throw. */
   readonly audit?: ((text: string) => void) | undefined;
+  /** Set by a caller that has jobs before it has a platform. */
+  readonly jobs?: JobSupervisor;
   readonly metrics?: {
     /** Prefix of all metric names (`telemetry.metrics_prefix`). Defaults to `consul`. */
     readonly prefix?: string;
@@ -129,7 +131,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
   registerQueueMetrics(scope, metrics);
   const network = new RealNetwork();
   const loopLag = scope.use(new EventLoopLagProbe(metrics));
-  const jobs = new JobSupervisor(realClock);
+  const { jobs = new JobSupervisor(realClock) } = options;
   if (targets?.statsdAddress || targets?.dogstatsdAddress || targets?.statsiteAddress) {
     const deps = { network, clock: realClock, logger: log.logger.named("telemetry") };
     metrics.setSink(scope.use(new TelemetryExporter({ ...deps, targets, style, metrics, jobs })));

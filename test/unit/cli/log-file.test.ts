@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { LogFile } from "../../../src/cli/log-file.ts";
+import { ImmediateJobSupervisor } from "../../support/job-failures.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
@@ -11,13 +12,16 @@ const NEVER = { bytes: 0, ms: 0, maxFiles: 0 };
 describe("LogFile", () => {
   const directory = createTempDirectory("log-file");
   after(() => removeDirectory(directory));
+  const jobs = new ImmediateJobSupervisor();
+  const job = jobs.add({ name: "log file", isPassive: true });
 
   it("writes buffered lines when the disk recovers, and reports the error once", async () => {
     const errors: unknown[] = [];
     const path = join(directory, "gone", "agent.log");
-    const log = new LogFile(path, { onError: (error) => errors.push(error), rotation: NEVER });
+    const log = new LogFile(path, { onError: (error) => errors.push(error), job, rotation: NEVER });
     log.write("during\n");
     await until("the error is reported", () => errors.length > 0);
+    assert.match(await jobs.waitForError("log file"), /ENOENT/);
     log.write("meanwhile\n");
     mkdirSync(join(directory, "gone"));
     log.write("after\n");
@@ -25,11 +29,12 @@ describe("LogFile", () => {
 
     assert.equal(readFileSync(path, "utf8"), "during\nmeanwhile\nafter\n");
     assert.equal(errors.length, 1);
+    assert.deepEqual(jobs.listOverdue(), []);
   });
 
   it("drops the oldest lines when the buffer exceeds a megabyte, and logs the count", async () => {
     const path = join(directory, "full", "agent.log");
-    const log = new LogFile(path, { onError: () => undefined, rotation: NEVER });
+    const log = new LogFile(path, { onError: () => undefined, job, rotation: NEVER });
     for (let line = 0; line < 3; line++) log.write(`${line} ${"x".repeat(600 * 1024)}\n`);
     mkdirSync(join(directory, "full"));
     await log.close();
@@ -47,6 +52,7 @@ describe("LogFile", () => {
     // Each iteration simulates an agent restart that continues with the existing file.
     for (const line of ["1", "2", "3", "4"]) {
       const log = new LogFile(path, {
+        job,
         onError: assert.ifError,
         rotation: { bytes: 2, ms: 0, maxFiles: 2 },
       });

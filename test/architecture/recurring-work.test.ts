@@ -1,20 +1,25 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { listProjectFiles, readProjectFile } from "./files.ts";
-import { findUnsupervisedWork } from "./recurring-work.ts";
+import { findLoggedFailures, findUnsupervisedWork } from "./recurring-work.ts";
 
 const EXEMPTIONS_PATH = "test/architecture/unsupervised.txt";
-/** The modules that run in an agent, except the protocols and the library's client. */
-const AGENT_SOURCES =
-  /^src\/(server|agent|cluster\/storage|daemon|workloads\/(orchestrator|agent(?!\/archive)|daemon))\/.*\.ts$/;
+const STORE_SOURCES = /^src\/(lib|cluster|server|agent|api(?!\/client)|daemon)\/.*\.ts$/;
+const WORKLOAD_SOURCES = /^src\/workloads\/(orchestrator|agent(?!\/archive)|daemon)\/.*\.ts$/;
+
+/** Returns the functions of a file that must run a job or be exempt. */
+function findCandidates(path: string): readonly string[] {
+  if (WORKLOAD_SOURCES.test(path)) return findUnsupervisedWork(readProjectFile(path));
+  if (!STORE_SOURCES.test(path)) return [];
+  const source = readProjectFile(path);
+  return [...findUnsupervisedWork(source), ...findLoggedFailures(source)];
+}
 
 describe("recurring work", () => {
   it("runs as a supervised job, unless it is exempt for a stated reason [slow]", () => {
-    const found = listProjectFiles()
-      .filter((path) => AGENT_SOURCES.test(path))
-      .flatMap((path) =>
-        findUnsupervisedWork(readProjectFile(path)).map((name) => `${path} ${name}`),
-      );
+    const found = listProjectFiles().flatMap((path) =>
+      findCandidates(path).map((name) => `${path} ${name}`),
+    );
     const exempt = readProjectFile(EXEMPTIONS_PATH)
       .split("\n")
       .filter((line) => line.startsWith("src/"));
@@ -37,6 +42,18 @@ describe("recurring work", () => {
       const check = (work: string) =>
         findUnsupervisedWork(`async function poll() { ${body.replace("WORK", work)} }`);
       assert.deepEqual([check("sync()"), check("job.run(sync)")], [["poll"], []], body);
+    }
+  });
+
+  it("is detected where a caught error is only logged", () => {
+    for (const body of [
+      "try { await WORK; } catch (error) { log.error('Failed', { error }); }",
+      "WORK.catch((error) => log.warn('Failed', { error }));",
+      "runInBackground(WORK, (error) => log.warn('Failed', { error }));",
+    ]) {
+      const check = (work: string) =>
+        findLoggedFailures(`async function save() { ${body.replace("WORK", work)} }`);
+      assert.deepEqual([check("write()"), check("job.run(write)")], [["save"], []], body);
     }
   });
 

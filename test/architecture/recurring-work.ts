@@ -1,6 +1,8 @@
 import ts from "typescript";
 
 const JOB_RUN = /[jJ]ob\s*\.run\(/;
+const JOB_USE = /\bjobs\.add\(|[jJ]ob\s*\.(run|recordFailure)\(/;
+const LOG_CALL = /\.(warn|error)\(/;
 const LIFETIME_CONDITION = /aborted|closed|stopped|disposed/i;
 
 /**
@@ -16,7 +18,29 @@ export function findUnsupervisedWork(source: string): readonly string[] {
     (node) =>
       isUnsupervisedTask(node) || isUnsupervisedLoop(node) || isUnsupervisedTimer(node, functions),
   );
-  const owners = found.map((node) => ts.findAncestor(node, (each) => !!getFunctionName(each)));
+  return listOwnerNames(found);
+}
+
+/**
+ * Returns the names of the functions that log a caught error, in a file without jobs. This finds
+ * work that an event starts, such as a snapshot, and that therefore has no loop or timer.
+ */
+export function findLoggedFailures(source: string): readonly string[] {
+  if (JOB_USE.test(source)) return [];
+  const file = ts.createSourceFile("source.ts", source, ts.ScriptTarget.ES2023, true);
+  return listOwnerNames(
+    listDescendants(file).filter((node) => isErrorHandler(node) && LOG_CALL.test(node.getText())),
+  );
+}
+
+function isErrorHandler(node: ts.Node): boolean {
+  if (ts.isCatchClause(node)) return true;
+  if (!ts.isArrowFunction(node) || !ts.isCallExpression(node.parent)) return false;
+  return /\.catch$|^runInBackground$/.test(node.parent.expression.getText());
+}
+
+function listOwnerNames(nodes: readonly ts.Node[]): readonly string[] {
+  const owners = nodes.map((node) => ts.findAncestor(node, (each) => !!getFunctionName(each)));
   return [...new Set(owners.map((owner) => (owner && getFunctionName(owner)) ?? "constructor"))];
 }
 

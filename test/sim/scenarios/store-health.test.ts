@@ -545,12 +545,29 @@ describe("a failing catalog sync [slow]", () => {
         await expectStatus(world, second, 1);
         const accessor = await api.withToken(token).get("acl/token/self", "AccessorID");
         await api.delete(`acl/token/${accessor}`);
-        // The next full sync is up to two minutes away.
-        await world.scheduler.sleep(150_000);
+        // The next full sync is up to two minutes away, and two retries take up to one more.
+        await world.scheduler.sleep(180_000);
         for (const via of [second, agent]) {
           const failing = `background-job-failing ${agent.name}`;
           const { Problems } = await expectStatus(world, via, 1, failing);
           assert.match(Problems[0]?.Message ?? "", /catalog sync.*ACL not found/);
         }
       }));
+});
+
+describe("a dead client agent [slow]", () => {
+  it("remains one problem after all servers have restarted", () =>
+    runScenario({ seed: 1, clients: 1 }, async (world) => {
+      const client = world.getAgent(3);
+      for (const Name of ["web", "db"])
+        await client.http("PUT", "/v1/agent/service/register", { body: { Name } });
+      client.crash(false);
+      await expectStatus(world, world.getAgent(0), 1, `node-down ${client.name}`);
+      const { servers } = world;
+      for (const server of servers) server.crash(false);
+      await world.scheduler.sleep(5_000);
+      for (const server of servers) server.start();
+      await world.scheduler.sleep(180_000);
+      await expectStatus(world, world.getAgent(0), 1, `node-down ${client.name}`);
+    }));
 });

@@ -106,7 +106,8 @@ function parsePlanAndHttpHandler(params: WatchParameters): {
     const common: CommonWatchParams = parseCommonWatchParams(params);
     const web = params.text("handler_type") === "http" ? parseHttpHandler(params) : undefined;
     const plan = parseWatchPlan(params, common);
-    const fireAtStart = params.flag("fire_on_start");
+    // A start is no event, whereas a handler of a state may have lost its output in a reboot.
+    const fireAtStart = params.flag("fire_on_start", plan.type !== "event");
     rejectUnknownWatchParams(params);
     return { plan, web, fireAtStart };
   } catch (error) {

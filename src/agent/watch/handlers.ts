@@ -28,13 +28,13 @@ interface Invocation extends WatchHandlerDeps {
   readonly signal: AbortSignal;
 }
 
-/** Runs a handler to completion. Failures are logged and recorded in the job, but not retried. */
+/** Runs a handler to completion. Returns false after a failure, which the log and the job record. */
 export async function runWatchHandler(
   handler: WatchHandler,
   change: WatchHandlerInput,
   dependencies: WatchHandlerDeps,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<boolean> {
   const body = Buffer.from(`${change.text}\n`);
   const call = { ...dependencies, index: change.index, body, signal };
   return dependencies.job.run(() =>
@@ -45,11 +45,12 @@ export async function runWatchHandler(
 async function runProgram(
   { command, timeoutMs }: WatchHandler & { readonly kind: "program" },
   { index, body, signal, processes, logger, job }: Invocation,
-): Promise<void> {
+): Promise<boolean> {
   const name = typeof command === "string" ? command : `[${command.join(", ")}]`;
-  const failed = (error: string): void => {
+  const failed = (error: string): false => {
     job.recordFailure(error);
     logger.error("Failed to run watch handler", { watch_handler: name, error });
+    return false;
   };
   if (processes === undefined) return failed("this agent cannot run programs");
   try {
@@ -68,21 +69,23 @@ async function runProgram(
       watch_handler: name,
       output: formatCommandOutput(output),
     });
+    return exitCode === 0 && !timedOut;
   } catch (error) {
-    failed(getErrorMessage(error));
+    return failed(getErrorMessage(error));
   }
 }
 
 async function callHttpHandler(
   { url, method, headers, timeoutMs, skipVerify }: WatchHandler & { readonly kind: "web" },
   { index, body, signal, web, logger, job }: Invocation,
-): Promise<void> {
+): Promise<boolean> {
   // The URL of a webhook is often a secret, and the job's error is gossiped.
   const watch = getUrlOrigin(url);
-  const failed = (message: string): void => {
+  const failed = (message: string): false => {
     const error = redactUrlParts(message.replace(/https?:\/\/[^\s"]+/gi, "URL"), url);
     job.recordFailure(error);
     logger.error("Failed to invoke http watch handler", { watch, error });
+    return false;
   };
   if (web === undefined) return failed("this agent cannot make HTTP requests");
   try {
@@ -108,8 +111,10 @@ async function callHttpHandler(
       status: response.status,
       output: redactUrlParts(formatCommandOutput(response.body), url),
     };
-    if (response.status >= 200 && response.status < 300)
-      return logger.trace("HTTP watch handler succeeded", fields);
+    if (response.status >= 200 && response.status < 300) {
+      logger.trace("HTTP watch handler succeeded", fields);
+      return true;
+    }
     job.recordFailure(`HTTP status ${response.status}`);
     logger.error("HTTP watch handler failed with output", fields, {
       isEvidence: true,
@@ -118,4 +123,5 @@ async function callHttpHandler(
   } catch (error) {
     if (!signal.aborted) failed(getErrorMessage(error));
   }
+  return false;
 }

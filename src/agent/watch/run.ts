@@ -1,4 +1,6 @@
 import { assertNever } from "../../lib/util/assert.ts";
+import { createChildAbortController } from "../../lib/util/async/abort.ts";
+import { Backoff } from "../../lib/util/async/backoff.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type {
@@ -8,6 +10,9 @@ import type {
   WatchQuery,
   WatchStateMachine,
 } from "./core/index.ts";
+
+const HANDLER_RETRY_MIN_MS = 1_000;
+const HANDLER_RETRY_MAX_MS = 60_000;
 
 /** The input to a handler: the result as a value and as compact JSON, with its index. */
 export interface WatchHandlerInput {
@@ -23,8 +28,8 @@ export interface WatchDeps {
     question: WatchQuery,
     options: { readonly index: string | undefined; readonly signal: AbortSignal },
   ): Promise<{ value: JsonValue; index: string }>;
-  /** Runs the handler and waits for it. Returns false to stop the watch. */
-  handle(change: WatchHandlerInput, signal: AbortSignal): Promise<boolean>;
+  /** Runs the handler and waits for it. A rejected change is retried, and `end` stops the watch. */
+  handle(change: WatchHandlerInput, signal: AbortSignal): Promise<"handled" | "rejected" | "end">;
   remember(seen: WatchCheckpoint): Promise<void>;
   /** Resolves after `ms` or when the signal aborts. */
   pause(ms: number, signal: AbortSignal): Promise<void>;
@@ -43,30 +48,37 @@ export async function runWatch(
   signal: AbortSignal,
 ): Promise<void> {
   let lastError: KvorumError | undefined;
+  const ask = async (index: string | undefined): Promise<WatchEvent> => {
+    try {
+      return { kind: "answered", ...(await deps.ask(question, { index, signal })) };
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      lastError = error;
+      return { kind: "failed" };
+    }
+  };
+  const wait = async (ms: number, hasFailed: boolean): Promise<WatchEvent> => {
+    if (hasFailed && lastError !== undefined) deps.failed(lastError, ms);
+    await deps.pause(ms, signal);
+    return { kind: "waited" };
+  };
+  using retries = new HandlerRetries(deps, signal);
   const perform = async (effect: WatchEffect): Promise<WatchEvent | undefined | "end"> => {
     switch (effect.kind) {
       case "ask":
-        try {
-          return {
-            kind: "answered",
-            ...(await deps.ask(question, { index: effect.index, signal })),
-          };
-        } catch (error) {
-          if (!(error instanceof KvorumError)) throw error;
-          lastError = error;
-          return { kind: "failed" };
-        }
-      case "handle":
+        return retries.race(() => ask(effect.index));
+      case "wait":
+        return retries.race(() => wait(effect.ms, effect.failed));
+      case "handle": {
+        const outcome = await deps.handle(effect, signal);
         // An aborted run does not count as handled, so the change is delivered again.
-        return (await deps.handle(effect, signal)) && !signal.aborted ? { kind: "handled" } : "end";
+        if (outcome === "end" || signal.aborted) return "end";
+        retries.record(outcome);
+        return { kind: outcome };
+      }
       case "remember":
         await deps.remember(effect.seen);
         return undefined;
-      case "wait":
-        if (effect.failed && lastError !== undefined && !signal.aborted)
-          deps.failed(lastError, effect.ms);
-        await deps.pause(effect.ms, signal);
-        return { kind: "waited" };
       default:
         return assertNever(effect);
     }
@@ -79,5 +91,50 @@ export async function runWatch(
       if (event === "end") return;
       if (event !== undefined) next = event;
     }
+  }
+}
+
+/**
+ * Times the retries of a failed handler. The watch keeps querying meanwhile, because the next change
+ * may be the one that repairs the handler's input.
+ */
+class HandlerRetries implements Disposable {
+  readonly #deps: Pick<WatchDeps, "pause">;
+  readonly #signal: AbortSignal;
+  readonly #backoff = new Backoff(HANDLER_RETRY_MIN_MS, HANDLER_RETRY_MAX_MS);
+  #timer: AbortController | undefined;
+  #due: Promise<WatchEvent> | undefined;
+  /** The query or pause in progress, which outlasts a retry. */
+  #step: Promise<WatchEvent> | undefined;
+
+  constructor(deps: Pick<WatchDeps, "pause">, signal: AbortSignal) {
+    this.#deps = deps;
+    this.#signal = signal;
+  }
+
+  /** Schedules a retry after a failure, and ends the backoff after a success. */
+  record(outcome: "handled" | "rejected"): void {
+    this[Symbol.dispose]();
+    if (outcome === "handled") {
+      this.#backoff.reset();
+      return;
+    }
+    const ms = this.#backoff.nextMs();
+    this.#timer = createChildAbortController(this.#signal);
+    this.#due = this.#deps.pause(ms, this.#timer.signal).then(() => ({ kind: "retry" }));
+  }
+
+  /** Starts a step unless one is in progress. Returns its event, or `retry` if that is due first. */
+  async race(start: () => Promise<WatchEvent>): Promise<WatchEvent> {
+    this.#step ??= start();
+    const event = await Promise.race([this.#step, this.#due ?? this.#step]);
+    if (event.kind !== "retry") this.#step = undefined;
+    return event;
+  }
+
+  /** Cancels the scheduled retry. */
+  [Symbol.dispose](): void {
+    this.#timer?.abort();
+    this.#due = undefined;
   }
 }

@@ -141,10 +141,10 @@ export class WatchManager implements AsyncDisposable {
     const deps: WatchDeps = {
       ask: (question, options) => queryJob.run(() => client.ask(question, options)),
       handle: async (change) => {
-        await inSlot(async () =>
-          signal.aborted ? undefined : runWatchHandler(handler, change, dependencies, signal),
+        const hasSucceeded = await inSlot(
+          async () => !signal.aborted && runWatchHandler(handler, change, dependencies, signal),
         );
-        return true;
+        return hasSucceeded ? "handled" : "rejected";
       },
       remember: (seen) => this.#checkpoints.save(id, seen),
       pause: (ms) => sleepUnlessAborted(platform.clock, ms, signal),

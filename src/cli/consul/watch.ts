@@ -116,7 +116,8 @@ current state once.
                   ? printChange(change, terminal)
                   : await runHandler(change, { flags, terminal, signal });
               if (error !== undefined) code = failCommand(terminal, error);
-              return error === undefined && flags.rest.length > 0;
+              // As in Consul, a failed handler ends the command. Its next start delivers the state.
+              return error === undefined && flags.rest.length > 0 ? "handled" : "end";
             },
             remember: async () => undefined,
             pause: sleepUnlessAborted,

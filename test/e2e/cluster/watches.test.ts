@@ -43,7 +43,7 @@ describe("an agent's watches", { timeout: 400_000 }, () => {
     removeDirectory(directory);
   });
 
-  it("invoke handlers once per key, service or event change, and not again after a restart", async () => {
+  it("invoke handlers once per change, and after a restart again except for events", async () => {
     await until(
       "the handlers have received the initial state",
       () => readRecorded("key") !== "" && readRecorded("service") !== "",
@@ -63,6 +63,7 @@ describe("an agent's watches", { timeout: 400_000 }, () => {
     await server.stop();
     server.start();
     await until("a leader again", async () => (await server.api.leader()) !== "");
+    await until("the handler has run at the start", () => readRecorded("key").split("\n")[2]);
     await server.api.request("PUT", "/v1/kv/limit", { body: "11" });
     await until("the handler has received the change", () =>
       readRecorded("key").includes('"MTE="'),
@@ -73,7 +74,7 @@ describe("an agent's watches", { timeout: 400_000 }, () => {
         .trim()
         .split("\n")
         .map((line) => /"Value":"(\w+=?)"|null/.exec(line)?.[1] ?? "null"),
-      ["null", "MTA=", "MTE="],
+      ["null", "MTA=", "MTA=", "MTE="],
     );
     assert.match(
       readRecorded("key"),

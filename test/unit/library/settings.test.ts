@@ -32,6 +32,11 @@ const FORMS = [
   },
 ];
 
+/** Asserts that a start rejects. A mirror that starts is closed, so that the test process can end. */
+function assertRefused(start: Promise<AsyncDisposable>, error: object): Promise<void> {
+  return assert.rejects(async () => (await start)[Symbol.asyncDispose](), error);
+}
+
 function createCachePath(t: TestContext): string {
   const directory = createTempDirectory("settings");
   t.after(() => removeDirectory(directory));
@@ -45,7 +50,7 @@ describe("typed settings [slow]", () => {
     it(`reject a start without the ${form}, although the schema has defaults`, async () => {
       using client = connect();
       const start = client.mirrorSettings("misspelled", LIMIT, options);
-      await assert.rejects(start, { code: "config", message: missing });
+      await assertRefused(start, { code: "config", message: missing });
     });
 
     it(`outlast the deletion of the ${form}, also across a restart`, async (t) => {
@@ -81,9 +86,9 @@ describe("typed settings [slow]", () => {
       const start = (client: Client) =>
         client.mirrorSettings("emptied", LIMIT, { ...options, cacheFile });
       using client = connect();
-      await assert.rejects(start(client), missing);
+      await assertRefused(start(client), missing);
       using offline = new Client({ address: `127.0.0.1:${await findClosedPort()}` });
-      await assert.rejects(start(offline), { name: "TransportError" });
+      await assertRefused(start(offline), { name: "TransportError" });
     });
 
     it(`refuse the other form, instead of a ${form} or beside it`, async () => {
@@ -92,9 +97,9 @@ describe("typed settings [slow]", () => {
       for (const other of FORMS)
         if (other.form !== form) await client.kv.put(...other.encode(name, 2));
       const start = () => client.mirrorSettings(name, LIMIT, options);
-      await assert.rejects(start(), { code: "config", message: wayOut });
+      await assertRefused(start(), { code: "config", message: wayOut });
       await client.kv.put(...encode(name, 3));
-      await assert.rejects(start(), { code: "config", message: /delete (one of|that key)/i });
+      await assertRefused(start(), { code: "config", message: /delete (one of|that key)/i });
     });
 
     it(`ignore locks and markers that share the name of a ${form}`, async () => {
@@ -143,7 +148,7 @@ describe("typed settings [slow]", () => {
       assert.deepEqual(settings.value, Object.fromEntries(entries));
     }
     const number = z.object({ 0: z.number() });
-    await assert.rejects(client.mirrorSettings("text/", number, FOLDER), /received string/);
+    await assertRefused(client.mirrorSettings("text/", number, FOLDER), /received string/);
   });
 
   it("give a schema with a fallback the stored text", async () => {
@@ -171,13 +176,13 @@ describe("typed settings [slow]", () => {
     using client = connect();
     await client.kv.put("start/limit", "500");
     const invalid = { code: "config", message: /start\/limit: Too big/ };
-    await assert.rejects(client.mirrorSettings("start/", LIMIT, FOLDER), invalid);
-    await assert.rejects(
+    await assertRefused(client.mirrorSettings("start/", LIMIT, FOLDER), invalid);
+    await assertRefused(
       client.mirrorSettings("start/", () => assert.fail("no"), FOLDER),
       /start\/: no/,
     );
-    await assert.rejects(client.mirrorSettings("start/", {} as never), /must be a function/);
-    await assert.rejects(
+    await assertRefused(client.mirrorSettings("start/", {} as never), /must be a function/);
+    await assertRefused(
       agent.client().mirrorSettings("start/", LIMIT, FOLDER),
       /Missing permission/,
     );

@@ -40,8 +40,8 @@ export class WatchStateMachine {
   #unconditional: boolean;
   /** Index for the next blocking query, or `undefined` to query without blocking. */
   #index: string | undefined;
-  /** The state to save once the running handler finishes. */
-  #handling: WatchCheckpoint | undefined;
+  /** The result that the handler has yet to accept, and the state to save when it does. */
+  #undelivered: { readonly run: WatchEffect; readonly seen: WatchCheckpoint } | undefined;
   #failures = 0;
 
   constructor({ plan, digest, seen, fireAtStart }: WatchOptions) {
@@ -62,6 +62,11 @@ export class WatchStateMachine {
         return this.#failed();
       case "handled":
         return this.#handled();
+      case "rejected":
+        return this.#rejected();
+      case "retry":
+        assert(this.#undelivered !== undefined, "only a failed handler is retried");
+        return [this.#undelivered.run];
       default:
         return assertNever(event);
     }
@@ -83,21 +88,29 @@ export class WatchStateMachine {
     const normalized = fresh === null ? null : applyOutputSchema(fresh, this.#plan.schema);
     const text = writeJson(normalized);
     const digest = this.#digest(text);
-    if (!this.#unconditional && (known || (!isEvent && digest === this.#seen?.digest)))
-      return [this.#nextQuery()];
+    const isUnchanged = this.#undelivered
+      ? digest === this.#undelivered.seen.digest
+      : !isEvent && digest === this.#seen?.digest;
+    if (!this.#unconditional && (known || isUnchanged)) return [this.#nextQuery()];
     this.#unconditional = false;
-    this.#handling = {
-      digest,
-      event:
-        isEvent && isJsonArray(fresh) ? getEventId(fresh.at(-1)) || (this.#seen?.event ?? "") : "",
-    };
-    return [{ kind: "handle", index, value: normalized, text }];
+    const event =
+      isEvent && isJsonArray(fresh) ? getEventId(fresh.at(-1)) || (this.#seen?.event ?? "") : "";
+    const run = { kind: "handle", index, value: normalized, text } as const;
+    this.#undelivered = { run, seen: { digest, event } };
+    return [run];
   }
 
   #handled(): readonly WatchEffect[] {
-    assert(this.#handling !== undefined, "a handler must start before it finishes");
-    this.#seen = this.#handling;
-    this.#handling = undefined;
+    assert(this.#undelivered !== undefined, "a handler must start before it finishes");
+    this.#seen = this.#undelivered.seen;
+    this.#undelivered = undefined;
+    return [{ kind: "remember", seen: this.#seen }, this.#nextQuery()];
+  }
+
+  #rejected(): readonly WatchEffect[] {
+    if (!this.#seen?.digest) return [this.#nextQuery()];
+    // The handler may have done part of its work, so the previous result is no longer in effect.
+    this.#seen = { ...this.#seen, digest: "" };
     return [{ kind: "remember", seen: this.#seen }, this.#nextQuery()];
   }
 

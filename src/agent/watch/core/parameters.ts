@@ -43,9 +43,9 @@ export class WatchParameters {
     return value;
   }
 
-  flag(name: string): boolean {
+  flag(name: string, fallback = false): boolean {
     const value = this.#remaining.get(name);
-    if (value === undefined) return false;
+    if (value === undefined) return fallback;
     if (typeof value !== "boolean") throw new WatchConfigError(`Expecting ${name} to be a boolean`);
     this.#remaining.delete(name);
     return value;

@@ -26,7 +26,7 @@ export interface WatchPlan {
 
 /** The last handled result of a watch, which may be persisted across restarts. */
 export interface WatchCheckpoint {
-  /** Digest of the last handler input, or empty if none. */
+  /** Digest of the last handler input, or empty if there was none or the handler failed. */
   readonly digest: string;
   /** For `event` watches, the ID of the last handled event, or empty if none. */
   readonly event: string;
@@ -39,6 +39,9 @@ export type WatchEvent =
   | { readonly kind: "answered"; readonly index: string; readonly value: JsonValue }
   | { readonly kind: "failed" }
   | { readonly kind: "handled" }
+  /** The handler has failed. The caller sends `retry` later, unless a newer result comes first. */
+  | { readonly kind: "rejected" }
+  | { readonly kind: "retry" }
   | { readonly kind: "waited" };
 
 /**

@@ -197,6 +197,21 @@ describe("an event watch", () => {
     );
   });
 
+  it("delivers the events of a failed run again, with the newer ones", () => {
+    const core = createCore({ type: "event" }, { seen: { digest: "old", event: "a" } });
+    const answer = (...ids: string[]) =>
+      core.step({ kind: "answered", index: String(ids.length), value: ids.map(event) })[0];
+    answer("a", "b");
+
+    assert.deepEqual(core.step({ kind: "rejected" }), [
+      { kind: "remember", seen: { digest: "", event: "a" } },
+      { kind: "ask", index: "2" },
+    ]);
+    assert.deepEqual(getEventIds(core.step({ kind: "retry" })[0]), ["b"]);
+    core.step({ kind: "rejected" });
+    assert.deepEqual(getEventIds(answer("a", "b", "c")), ["b", "c"]);
+  });
+
   it("fires at startup with no events when fireAtStart is set, as Consul does", () => {
     const [first] = createCore({ type: "event" }, { fireAtStart: true }).step({
       kind: "answered",

@@ -5,11 +5,16 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { decodeWatches, WatchManager } from "../../../../src/agent/watch/index.ts";
-import { createRealPlatform, type RealPlatform } from "../../../../src/lib/platform/index.ts";
+import {
+  createRealPlatform,
+  JobSupervisor,
+  type RealPlatform,
+} from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { JsonObject, JsonValue } from "../../../../src/lib/util/json.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { ImmediateJobSupervisor } from "../../../support/job-failures.ts";
+import { listenOnFreePort } from "../../../support/listening.ts";
 import { createTempDirectory, isAlive, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
@@ -69,11 +74,12 @@ describe("agent watches", () => {
   async function startWatches(
     definitions: readonly JsonObject[],
     dataDir = "",
+    supervisor: JobSupervisor = jobs,
   ): Promise<WatchManager> {
     const watches = scope.use(
       await WatchManager.open({
         directory: dataDir,
-        platform: { ...platform, jobs },
+        platform: { ...platform, jobs: supervisor },
         logger: platform.log.logger.named("watch"),
         createClient: () => ({
           ask: (_question, { index, signal }) => agent.read(index, signal),
@@ -128,6 +134,37 @@ describe("agent watches", () => {
     await until("the job recovers", async () => jobs.listOverdue().length === 0);
   });
 
+  for (const kind of ["script", "http"])
+    it(`retry a failed ${kind} handler, and report it after the usual grace period [slow]`, async () => {
+      const repaired = join(directory, "repaired");
+      const server = createServer((_request, response) =>
+        response.writeHead(existsSync(repaired) ? 204 : 503).end(),
+      );
+      scope.defer(() => void server.close());
+      const path = `http://${await listenOnFreePort(server)}`;
+      const handler =
+        kind === "script" ? { args: ["test", "-e", repaired] } : { http_handler_config: { path } };
+      let now = 0;
+      const supervisor = new JobSupervisor({ now: () => now });
+      const saved = join(directory, "watches");
+      await startWatches(
+        [{ type: "services", handler_type: kind, ...handler }],
+        directory,
+        supervisor,
+      );
+      await until("the handler fails", () => log.some((line) => line.includes("[ERROR]")));
+      assert.equal(supervisor.listOverdue().length, 0);
+
+      now = 30_000;
+      const overdue = await until("a retry fails", () => supervisor.listOverdue()[0]);
+      assert.equal(overdue.name, "services watch handler");
+      assert.equal(existsSync(saved), false);
+
+      await platform.files.replace(repaired, Buffer.alloc(0));
+      await until("the change is delivered", () => existsSync(saved));
+      assert.deepEqual(supervisor.listOverdue(), []);
+    });
+
   it("omit the URL of an HTTP handler from the job's error", async (t) => {
     const path = "https://hooks.test/secret";
     t.mock.method(platform.web, "request", () => Promise.reject(new Error(`Post "${path}": EOF`)));
@@ -146,8 +183,8 @@ describe("agent watches", () => {
     assert.doesNotMatch(log.join("\n"), /abcdef123/);
   });
 
-  it("fire after a restart only if the value changed or fire_on_start is set", async () => {
-    const definitions = [recordingWatch("a"), recordingWatch("b", { fire_on_start: true })];
+  it("fire at each start, or with fire_on_start = false only if the value changed", async () => {
+    const definitions = [recordingWatch("a", { fire_on_start: false }), recordingWatch("b")];
     const before = await startWatches(definitions, directory);
     await until(
       "both have fired and saved their state",
@@ -160,7 +197,7 @@ describe("agent watches", () => {
 
     const again = await startWatches(definitions, directory);
     await until(
-      "the fire_on_start watch has fired",
+      "the default watch has fired",
       async () => readOutput("b").split("\n").length === 3,
     );
     await until("the other watch is blocking", async () => agent.queryCount >= 6);
@@ -305,7 +342,8 @@ describe("agent watches", () => {
   });
 
   it("fire again and log a warning when the saved state is unreadable", async () => {
-    const watches = await startWatches([recordingWatch("a")], directory);
+    const definitions = [recordingWatch("a", { fire_on_start: false })];
+    const watches = await startWatches(definitions, directory);
     await until(
       "it has fired and saved its state",
       async () =>
@@ -317,7 +355,7 @@ describe("agent watches", () => {
     const [name = ""] = readdirSync(join(directory, "watches"));
     await platform.files.replace(join(directory, "watches", name), Buffer.from("{"));
 
-    await startWatches([recordingWatch("a")], directory);
+    await startWatches(definitions, directory);
     await until("it fires", async () => readOutput("a").split("\n").length === 3);
     assert.ok(log.some((line) => line.includes("[WARN]") && line.includes(name)));
   });

@@ -1,10 +1,11 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import {
-  type Client,
+  Client,
   type ClientOptions,
   clientOptionsOf,
   type Environment,
+  followTokenFile,
   readTlsFilesFromEnv,
   type TlsClientOptions,
   type TlsFiles,
@@ -72,7 +73,7 @@ export const CLIENT_FLAGS: readonly FlagSpec[] = [
     name: "token-file",
     kind: "string",
     value: "value",
-    help: "Path to a file that contains the ACL token. Can also be set with KVORUM_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN_FILE.",
+    help: "Path to a file that contains the ACL token. A running command follows its changes. Can also be set with KVORUM_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN_FILE.",
   },
 ];
 
@@ -111,11 +112,11 @@ export function getIdempotencyOptions(flags: FlagSet): { readonly idempotencyKey
 
 /**
  * Creates an API client from flags, environment variables and the selected context. Throws
- * `KvorumError` if they are invalid.
+ * `KvorumError` if they are invalid. The client reads a token file again before each request.
  */
 export async function createClientFromFlags(flags: FlagSet, terminal: Terminal): Promise<Client> {
   const variables = await applyContext(flags, terminal.env);
-  const { tokenFile: _, ...env } = clientOptionsOf(variables);
+  const { tokenFile = "", ...env } = clientOptionsOf(variables);
   const address = flags.string("http-addr", env.address ?? "");
   const token = await readConnectionToken(flags, variables);
   const options: ClientOptions = {
@@ -132,7 +133,11 @@ export async function createClientFromFlags(flags: FlagSet, terminal: Terminal):
       "config",
       `Cannot use namespace ${JSON.stringify(namespace)}: namespaces are a Consul Enterprise feature`,
     );
-  return new AdvisingClient(options, terminal);
+  const client = new AdvisingClient(options, terminal);
+  const file = flags.string("token-file", tokenFile);
+  if (file !== "" && !flags.has("token"))
+    Client.setTokenSource(client, followTokenFile(file, token));
+  return client;
 }
 
 /** Returns the token that the flags or the environment name, or an empty string. */

@@ -1,17 +1,13 @@
-import { readFileSync, statSync } from "node:fs";
-import { resolve } from "node:path";
 import {
   type ClientOptions,
   decodeKvPair,
+  followTokenFile,
   HistoryClient,
   Client as HttpClient,
   KvClient,
   type KvPair,
   rejectUnknownFields,
 } from "../api/client/index.ts";
-import { emitWarning } from "../lib/platform/dial/index.ts";
-import { decodeText } from "../lib/util/encoding/text-file.ts";
-import { getErrorMessage } from "../lib/util/errors.ts";
 import type { JsonValue } from "../lib/util/json.ts";
 import { AgentApi } from "./apis/agent.ts";
 import { CatalogApi, HealthApi } from "./apis/catalog.ts";
@@ -313,29 +309,4 @@ export class Client extends HttpClient {
 
 function decodeOptionalPair(row: JsonValue): KvPair | undefined {
   return row === null ? undefined : decodeKvPair(row);
-}
-
-/**
- * Returns a function that reads a token file, and returns the token if it is new. A missing or empty
- * file changes nothing, because it may be in the middle of a rotation.
- */
-function followTokenFile(file: string): () => string | undefined {
-  // Untyped callers also pass a URL.
-  const path = typeof file === "string" ? resolve(file) : file;
-  let last: string | undefined;
-  return () => {
-    const isFirst = last === undefined;
-    last ??= "";
-    try {
-      // A pipe can be read only once.
-      if (!isFirst && !statSync(path).isFile()) return undefined;
-      const token = decodeText(readFileSync(path), String(path)).trim();
-      if (token === "" || token === last) return undefined;
-      last = token;
-      return token;
-    } catch (error) {
-      if (isFirst) emitWarning(`Failed to read the token: ${getErrorMessage(error)}`);
-      return undefined;
-    }
-  };
 }

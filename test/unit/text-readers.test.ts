@@ -162,7 +162,7 @@ const READERS: readonly Reader[] = [
     },
   },
   {
-    source: "src/library/client.ts",
+    source: "src/api/client/token-file.ts",
     what: "the library's tokenFile",
     text: "secret\n",
     read: (content) => readSentToken(save("token", content)),

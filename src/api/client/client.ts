@@ -211,6 +211,7 @@ export class Client implements Disposable {
         timeoutMs: undefined,
         [ROUTING]: { timeoutMs: options.timeoutMs },
       };
+      if (method === "GET") return this.#read(path, routed);
       return isKeyed ? this.#write(method, path, routed) : this.#send(method, path, routed);
     };
     // The scheduler cannot shorten a blocking query whose parameters are part of the path.
@@ -221,6 +222,15 @@ export class Client implements Disposable {
       if (!(error instanceof NotSentError)) throw error;
       throw this.#wrapError(error, { method, path, options });
     }
+  }
+
+  /** Sends a GET request, and repeats it if a token was refused that has been replaced since. */
+  async #read(path: string, options: RoutedOptions): Promise<Answer> {
+    const { token } = this.#options;
+    const answer = await this.#send("GET", path, options);
+    // A blocking query can outlast the rotation of its token.
+    const isOutdated = answer.status === 403 && Client.getOptions(this).token !== token;
+    return isOutdated ? this.#send("GET", path, options) : answer;
   }
 
   async #write(method: string, path: string, options: RoutedOptions): Promise<Answer> {

@@ -51,4 +51,5 @@ export type { HeldLock } from "./lock/held-lock.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
 export { loadClock, type MonotonicClock, sleepUnlessAborted } from "./sleep.ts";
 export { parseArrayInBatches } from "./split-array.ts";
+export { followTokenFile } from "./token-file.ts";
 export { toBytes } from "./values.ts";

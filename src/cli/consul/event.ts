@@ -1,12 +1,7 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import {
-  failCommand,
-  failWithUsage,
-  reportCommandError,
-  withApiClient,
-} from "../command-helpers.ts";
+import { failCommand, failWithUsage, withApiClient } from "../command-helpers.ts";
 import { EVENT_FILTER_FLAGS, validateEventFilters } from "../event-filters.ts";
 
 export const eventCommand: Command = {
@@ -20,25 +15,17 @@ export const eventCommand: Command = {
     if (name === "") return failWithUsage(terminal, eventCommand, "Event name must be specified");
     const error = validateEventFilters(flags);
     if (error !== undefined) return failCommand(terminal, error);
-    return withApiClient(
-      { flags, terminal, errorPrefix: "Error querying Consul agent" },
-      async (client) => {
-        await client.ask("GET", "/v1/agent/self");
-        try {
-          const query = Object.fromEntries(
-            ["node", "service", "tag"].map((filter) => [filter, flags.string(filter) || undefined]),
-          );
-          const [payload = ""] = flags.rest;
-          const fired = await client.json("PUT", `/v1/event/fire/${encodeURIComponent(name)}`, {
-            query,
-            ...(payload === "" ? {} : { body: payload }),
-          });
-          terminal.print(`Event ID: ${isJsonObject(fired) ? String(fired["ID"]) : ""}`);
-          return 0;
-        } catch (error) {
-          return reportCommandError(error, "Error firing event", terminal);
-        }
-      },
-    );
+    return withApiClient({ flags, terminal, errorPrefix: "Error firing event" }, async (client) => {
+      const query = Object.fromEntries(
+        ["node", "service", "tag"].map((filter) => [filter, flags.string(filter) || undefined]),
+      );
+      const [payload = ""] = flags.rest;
+      const fired = await client.json("PUT", `/v1/event/fire/${encodeURIComponent(name)}`, {
+        query,
+        ...(payload === "" ? {} : { body: payload }),
+      });
+      terminal.print(`Event ID: ${isJsonObject(fired) ? String(fired["ID"]) : ""}`);
+      return 0;
+    });
   },
 };

@@ -65,10 +65,7 @@ KVORUM_LOCK_FENCING_TOKEN gives the command a number that is higher than that of
     if (error !== undefined) return failCommand(terminal, error);
     return withApiClient(
       { flags, terminal, errorPrefix: "Error querying Consul agent" },
-      async (client) => {
-        await client.ask("GET", "/v1/agent/self");
-        return new LockRun(client, flags, terminal).run();
-      },
+      (client) => new LockRun(client, flags, terminal).run(),
     );
   },
 };

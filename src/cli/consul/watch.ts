@@ -13,8 +13,10 @@ import {
 import {
   type Client,
   isHiddenResult,
+  isRefusal,
   runBlockingQuery,
   sleepUnlessAborted,
+  TransportError,
 } from "../../api/client/index.ts";
 import { createChildAbortController, waitForAbort } from "../../lib/util/async/abort.ts";
 import { parseGoBool } from "../../lib/util/encoding/go-quote.ts";
@@ -89,11 +91,11 @@ current state once.
     return withApiClient(
       { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
-        await client.ask("GET", "/v1/agent/self");
         const stop = new AbortController();
         using _ = terminal.onInterrupt(() => stop.abort());
         let code = 0;
         let mayBeHidden = false;
+        let hasAnswer = false;
         const core = new WatchStateMachine({
           plan,
           digest: (text) => text,
@@ -107,6 +109,7 @@ current state once.
             ask: async (question, options) => {
               const result = await runBlockingQuery(client, question, options);
               mayBeHidden = result.mayBeHidden;
+              hasAnswer = true;
               return result;
             },
             handle: async (change, signal) => {
@@ -122,8 +125,12 @@ current state once.
             remember: async () => undefined,
             pause: sleepUnlessAborted,
             failed: (error, retryInMs) => {
+              const lacksPermission = isHiddenResult(error) || (isRefusal(error) && !!error.detail);
               // Without a handler, the command reads once, so a denial is not retried.
-              if (flags.rest.length === 0 && isHiddenResult(error)) throw error;
+              if (flags.rest.length === 0 && lacksPermission) throw error;
+              hasAnswer ||= lacksPermission;
+              // A wrong address or an unknown token would otherwise be retried forever.
+              if (!hasAnswer && (error instanceof TransportError || isRefusal(error))) throw error;
               terminal.error(
                 `[ERROR] watch: Watch errored: type=${plan.type} error="${error.message}" retry=${retryInMs / 1000}s`,
               );

@@ -26,6 +26,14 @@ const NO_AGENT_ADVICE = /^No agent is running at .*\n/m;
 /** The line that Kvorum adds after Consul's error for too many arguments. */
 const STRAY_ARGUMENT_ADVICE = /^Unexpected argument .*\n/m;
 
+/** Consul's commands that first read `/v1/agent/self`. Kvorum's do not, so they need no `agent:read`. */
+const PROBING_COMMANDS = ["event", "lock", "watch"];
+
+/** Reduces the connection error of such a command to its cause. */
+function omitFirstRequest([command = ""]: readonly string[], err: string): string {
+  return PROBING_COMMANDS.includes(command) ? err.replace(/^.*(?=dial tcp )/, "") : err;
+}
+
 for (const { agent, program, lines } of [
   { agent: "Consul", program: consul, lines: CONVERSATION },
   {
@@ -85,7 +93,10 @@ for (const { agent, program, lines } of [
           .replace(STRAY_ARGUMENT_ADVICE, "")
           .replace("?expiry=&", "?")
           .replace(`?cas=${Number.MAX_SAFE_INTEGER}`, "");
-        assert.deepEqual(normalizeOutcome({ ...ours, err }), normalizeOutcome(theirs));
+        assert.deepEqual(
+          normalizeOutcome({ ...ours, err: omitFirstRequest(line, err) }),
+          normalizeOutcome({ ...theirs, err: omitFirstRequest(line, theirs.err) }),
+        );
       });
     }
   });

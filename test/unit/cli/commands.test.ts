@@ -425,7 +425,6 @@ describe("watch and lock", () => {
 
   it("prints a key once when no handler is specified", async () => {
     await using agent = await ScriptedAgent.start([
-      { request: "GET /v1/agent/self", answer: "{}" },
       {
         request: "GET /v1/kv/a",
         headers: { "x-consul-index": "9" },

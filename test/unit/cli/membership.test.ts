@@ -44,7 +44,6 @@ describe("membership commands", () => {
 
   it("event validates its filters before firing", async () => {
     await using agent = await ScriptedAgent.start([
-      { request: "GET /v1/agent/self", answer: "{}" },
       {
         request: "PUT /v1/event/fire/deploy?node=n.*&service=web&tag=v1",
         body: "v2",
@@ -170,7 +169,6 @@ describe("membership commands", () => {
     ];
     const index = "5170102164123025345";
     await using agent = await ScriptedAgent.start([
-      { request: "GET /v1/agent/self", answer: "{}" },
       {
         request: "GET /v1/event/list?name=w",
         headers: { "x-consul-index": index },

@@ -75,8 +75,11 @@ export class Mutex implements DistributedLock {
   }
 }
 
-function checkIsLock({ key, flags }: KvPair): void {
-  if (flags === LOCK_FLAGS) return;
+/** Throws `LockConflictError` for a key that holds data, which a lock would overwrite and delete. */
+function checkIsLock({ key, flags, session, lockIndex }: KvPair): void {
+  // Clients that acquire a key themselves often set no flags.
+  const wasLocked = session !== "" || lockIndex > 0;
+  if (flags === LOCK_FLAGS || (flags === 0n && wasLocked)) return;
   const advice = `${key} was not written by a lock. Delete it, or use another key`;
   throw new LockConflictError(`Existing key does not match lock use: ${advice}`);
 }

@@ -13,6 +13,9 @@ import type { MirrorOptions } from "../mirror.ts";
 import { isSetting, type SettingsLayout } from "./layout.ts";
 import { rejectSettings, runSchema, type SettingsDocument } from "./schema.ts";
 
+/** A document is a mapping or a list. A folder may share its name with any other value. */
+const DOCUMENT_START = /^\s*[[{]/;
+
 /** Describes the settings in a folder. */
 export function createFolderLayout(folder: string, lists: ListStyle): SettingsLayout {
   const prefix = toFolderPrefix(folder);
@@ -47,7 +50,7 @@ export async function refuseDocument(
   // A token for the folder need not be able to read the key.
   const found = await new KvClient(client).get(key, options).catch(ignoreOperationalError);
   const entry = found?.value;
-  if (entry === undefined || entry.value.length === 0 || !isSetting(entry)) return;
+  if (entry === undefined || !isSetting(entry) || !DOCUMENT_START.test(String(entry.value))) return;
   throw new KvorumError(
     "config",
     `Invalid settings: ${key} is a document. Omit "document: false" to read it, or delete that key to read the folder`,

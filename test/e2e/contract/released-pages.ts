@@ -30,9 +30,13 @@ export function applyExpectedFailure(
   sections: readonly Section[],
   { page, section, command, remedy = "" }: ExpectedFailure,
 ): readonly Section[] {
-  const matches = sections
+  const candidates = sections
     .flatMap(({ title, steps }) => (title === section ? steps : []))
-    .filter((step) => step.kind === "command" && step.command.startsWith(command));
+    .filter((step) => step.kind === "command")
+    .filter((step) => step.command.startsWith(command));
+  // A whole command can also be the start of another one.
+  const exact = candidates.filter((step) => step.command === command);
+  const matches = exact.length > 0 ? exact : candidates;
   assert.equal(matches.length, 1, `"${command}" must select one command of ${page}, "${section}"`);
   return sections.map(({ title, steps }) => ({
     title,

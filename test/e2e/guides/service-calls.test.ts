@@ -53,6 +53,8 @@ describe("no GET between the guide's services fails", { timeout: 900_000 }, () =
     );
     assert.match(site.read("closes-first.mjs"), /server.close/);
     for (const slot of SLOTS) programs.set(slot, site.run("users.mjs", slot.agent, slot.port));
+    using operator = site.connect("s1");
+    await operator.kv.put("shop/settings", "{}");
     site.run("shop.mjs", "c3", 9000);
     await waitForPassing(4);
     await until("the shop responds", async () => (await fetch(await getShopUrl())).ok);

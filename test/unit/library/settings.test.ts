@@ -108,7 +108,7 @@ describe("typed settings [slow]", () => {
       await client.kv.put(...encode(name, 2));
       await client.kv.put(`${name}/`, "");
       const lockKey = form === "folder" ? name : `${name}/.lock`;
-      await using _lock = await client.elect(lockKey, { value: "host-a" });
+      await using _lock = await client.elect(lockKey, { value: '{"host": "a"}' });
       await using settings = await client.mirrorSettings(name, LIMIT, options);
       assert.deepEqual(settings.value, { limit: 2 });
     });
@@ -121,6 +121,7 @@ describe("typed settings [slow]", () => {
       await kvorum(`kv apply -yes -lists=${lists} ${lists} -`, JSON.stringify(document));
       using client = connect();
       for (const key of ["/", "/db/", "-other"]) await client.kv.put(lists + key, "");
+      await client.kv.put(lists, "no document");
       await using _lock = await client.lock(`${lists}/.lock`);
       const schema = z.looseObject({
         db: z.strictObject({ port: z.coerce.number(), tls: z.stringbool() }),

@@ -44,6 +44,7 @@ export class SavedPlan {
   readonly #folder: string | undefined;
   readonly #command: string;
   readonly #history: HistoryClient;
+  readonly #isDryRun: boolean;
   #isOnDisk = false;
 
   constructor(command: "restore" | "undo", client: Client, { flags, terminal }: CommandContext) {
@@ -58,6 +59,7 @@ export class SavedPlan {
       : undefined;
     this.#terminal = terminal;
     this.#command = command;
+    this.#isDryRun = flags.bool("dry-run");
     this.#history = new HistoryClient(client);
   }
 
@@ -91,6 +93,10 @@ export class SavedPlan {
       remaining.every(isSkipped) &&
       later.some(({ changeId }) => changeId && changeId !== ownId)
     ) {
+      if (this.#isDryRun) {
+        this.#terminal.error(`Ignoring ${run}, because later changes have finished or replaced it`);
+        return undefined;
+      }
       await this.remove();
       throw new KvorumError(
         "conflict",

@@ -607,6 +607,7 @@ describe("kv apply, import, restore and undo [slow]", () => {
     await interrupt("undo -yes stale/", "", { keepsPlan: true });
     await apply("stale/", source);
     await print("apply -yes stale/ -", "mistake: 1");
+    await print("undo -dry-run stale/");
     const { code, err } = await run("undo -yes stale/");
     assert.equal(code, 1);
     assert.match(err, /Discarded the interrupted undo/);

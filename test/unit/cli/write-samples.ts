@@ -16,6 +16,8 @@ services:
     depends_on: { idle: { condition: service_started, restart: true, required: false } }
   idle: { image: process, command: [sleep, "600"], stop_grace_period: 1s }
 `,
+  "images.yaml": "{ name: images, services: { built: { build: . }, pulled: { image: nginx } } }",
+  Dockerfile: "FROM scratch",
   "stack.yaml": "services: { web: { image: process, command: [sleep, '600'] } }",
   "service.json": '{"service": {"name": "web"}}',
   token: "secret",

@@ -246,10 +246,12 @@ describe("a command that writes [slow]", () => {
     });
 
   it("changes nothing in a dry run or a check", async () => {
-    for (const name of Object.keys(SAMPLES))
+    // These commands write to the local Docker engine, so they would fail without a dry run.
+    const withoutEngine = [{ args: ["-f", "DIR/images.yaml"], input: "" }];
+    for (const name of WRITERS.keys())
       for (const { name: option } of (await load(name)).flags ?? []) {
         if (option !== "dry-run" && option !== "check") continue;
-        for (const { args, input } of listSamples(name)) {
+        for (const { args, input } of name in SAMPLES ? listSamples(name) : withoutEngine) {
           const result = await run([...name.split(" "), `--${option}`, ...args], input);
           const line: string = `${name} --${option} ${args.join(" ")}: ${result.err}`;
           assert.deepEqual(result.writes, [], line);

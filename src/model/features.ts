@@ -62,6 +62,17 @@ const FEATURES = {
       "nodes/wasManager": "keep",
     },
   },
+  "probes of routes during a rollout": {
+    since: 11,
+    storedFields: {
+      "services/health.hasFailedRoute": "keep",
+      "services/versions.hasFailedRoute": "keep",
+    },
+    rpcFields: {
+      "Swarm.Traffic/signals.requests.probes": "keep",
+      "Swarm.Traffic/signals.requests.revisions.kinds": "keep",
+    },
+  },
   "one run for each due time": {
     since: 11,
     storedFields: { "services/job.dueTimes": "keep" },

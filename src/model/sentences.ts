@@ -524,6 +524,10 @@ export const RECOGNIZED_SENTENCES = {
   "update-rolled-back-for": "update rolled back because {reason}",
   "revision-fails":
     "the new revision failed {percent}% of its requests, and the old one {previousPercent}%",
+  "route-fails":
+    "the new revision answers GET {text} with status {status}, and the old one with {previousStatus}",
+  "route-unanswered": "the new revision does not answer GET {text}, but the old one does",
+  "request-fails": "the new revision failed {text} {n} times in a row, while the old one served it",
   "request-counts":
     "{failed} of {total} requests failed on the new revision ({hung} hung), and {previousFailed} of {previousTotal} on the old one",
   "revision-refuses": "the new revision does not accept the connections of its route",

@@ -11,12 +11,27 @@ import {
 import type {
   OverlayLoss,
   OverlaySignal,
+  RequestKind,
   RequestSignal,
   RevisionRequests,
+  RouteProbe,
   TrafficSignals,
 } from "./workload/network/signals.ts";
 
 const verdict = oneOf("ok", "degraded", "failing");
+
+const kindSchema = record<RequestKind>({
+  name: stringSchema,
+  successes: nonNegativeIntSchema,
+  successAgeMs: optional(nonNegativeIntSchema),
+  failureAgesMs: list(nonNegativeIntSchema),
+});
+
+const probeSchema = record<RouteProbe>({
+  revision: nonNegativeIntSchema,
+  target: stringSchema,
+  statuses: list(nonNegativeIntSchema),
+});
 
 const revisionSchema = record<RevisionRequests>({
   revision: nonNegativeIntSchema,
@@ -31,6 +46,7 @@ const revisionSchema = record<RevisionRequests>({
   waitSeconds: optional(nonNegativeIntSchema),
   longestWaitSeconds: optional(nonNegativeIntSchema),
   overall: optional(record({ total: nonNegativeIntSchema, failed: nonNegativeIntSchema })),
+  kinds: optional(list(kindSchema)),
 });
 
 const requestSchema = record<RequestSignal>({
@@ -42,6 +58,7 @@ const requestSchema = record<RequestSignal>({
   cause: optional(oneOf("no-task", "unreachable", "timeout", "server-error")),
   isBroken: optional(booleanSchema),
   revisions: optional(list(revisionSchema)),
+  probes: optional(list(probeSchema)),
 });
 
 const lossSchema = record<OverlayLoss>({

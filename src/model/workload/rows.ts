@@ -290,6 +290,8 @@ export interface ServiceVersion {
   readonly unhealthy?: boolean;
   /** See `RevisionHealth`. */
   readonly isRejected?: boolean;
+  /** See `RevisionHealth`. */
+  readonly hasFailedRoute?: boolean;
   /** Set if the version was replaced in its monitor period. See `RevisionHealth`. */
   readonly monitoredUntil?: number | undefined;
 }
@@ -302,6 +304,8 @@ export interface RevisionHealth {
    * tasks keep running.
    */
   readonly isRejected?: boolean;
+  /** Set if the proxies' own requests caused the rejection, so that they can also clear it. */
+  readonly hasFailedRoute?: boolean;
   /** Until this time in Unix milliseconds, a failed task revokes `healthy`. It is then final. */
   readonly monitoredUntil?: number | undefined;
 }

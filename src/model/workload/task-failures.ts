@@ -125,7 +125,15 @@ export function findLatestFailure(failures: readonly TaskFailure[]): TaskFailure
 
 /** Returns how a revision's requests failed, if that paused its update or rolled it back. */
 export function findRequestFailure(status?: { message: string }): Explanation | undefined {
-  return findPart(readMessage(status), "revision-fails", "revision-refuses", "still-rejected");
+  return findPart(
+    readMessage(status),
+    "revision-fails",
+    "revision-refuses",
+    "route-fails",
+    "route-unanswered",
+    "request-fails",
+    "still-rejected",
+  );
 }
 
 /** Reports whether an update can still fail, because it has not compared enough requests. */

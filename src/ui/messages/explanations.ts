@@ -788,6 +788,18 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "у новой ревизии {percent}% неудачных запросов, а у старой {previousPercent}%",
     zh: "新修订版本有 {percent}% 的请求失败，旧修订版本为 {previousPercent}%",
   },
+  "route-fails": {
+    ru: "новая ревизия отвечает на GET {text} статусом {status}, а старая статусом {previousStatus}",
+    zh: "新修订版本对 GET {text} 返回状态 {status}，旧修订版本返回 {previousStatus}",
+  },
+  "route-unanswered": {
+    ru: "новая ревизия не отвечает на GET {text}, а старая отвечает",
+    zh: "新修订版本不响应 GET {text}，而旧修订版本可以响应",
+  },
+  "request-fails": {
+    ru: "новая ревизия не справляется с {text} (неудач подряд: {n}), а старая справляется",
+    zh: "新修订版本处理 {text} 连续失败 {n} 次，而旧修订版本可以正常处理",
+  },
   "request-counts": {
     ru: "неудачных запросов у новой ревизии: {failed} из {total} (зависших: {hung}), у старой: {previousFailed} из {previousTotal}",
     zh: "新修订版本的 {total} 个请求中 {failed} 个失败（{hung} 个挂起），旧修订版本的 {previousTotal} 个请求中 {previousFailed} 个失败",

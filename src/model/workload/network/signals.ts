@@ -2,6 +2,10 @@
 export const CLIENT_PATIENCE_MS = 2_000;
 /** A request hangs once its task has sent nothing for this long. */
 export const HANG_TIMEOUT_MS = 30_000;
+/** The number of probes in a row that decide whether a revision answers its route. */
+export const PROBE_HISTORY = 3;
+/** The number of failures that a proxy remembers for one method and path. */
+export const FAILURE_HISTORY = 5;
 
 /** The outcomes of a node's traffic. The node sends them with each poll for the routing table. */
 export interface TrafficSignals {
@@ -44,6 +48,28 @@ export interface RequestSignal extends RequestCounts {
   readonly isBroken?: boolean | undefined;
   /** Absent unless a route has sent requests to the tasks of a service. */
   readonly revisions?: readonly RevisionRequests[] | undefined;
+  /** Absent unless a rollout of the service awaits its verdict. */
+  readonly probes?: readonly RouteProbe[] | undefined;
+}
+
+/** The responses of one revision to a proxy's own GETs of a route. */
+export interface RouteProbe {
+  readonly revision: number;
+  /** The route's host and path. */
+  readonly target: string;
+  /** Up to `PROBE_HISTORY` statuses, newest first. 0 stands for no response. */
+  readonly statuses: readonly number[];
+}
+
+/** The visitors' requests that have one method and path. */
+export interface RequestKind {
+  /** Such as `POST /orders`. */
+  readonly name: string;
+  /** The number of responses below 400. */
+  readonly successes: number;
+  readonly successAgeMs?: number | undefined;
+  /** The ages of up to `FAILURE_HISTORY` failures since the last 4xx status, newest first. */
+  readonly failureAgesMs: readonly number[];
 }
 
 /**
@@ -74,6 +100,8 @@ export interface RevisionRequests {
   readonly longestWaitSeconds?: number | undefined;
   /** All requests that have ended, including those of a warm-up or an earlier step. */
   readonly overall?: RequestCounts | undefined;
+  /** The most recently used methods and paths. Absent unless the signal has `probes`. */
+  readonly kinds?: readonly RequestKind[] | undefined;
 }
 
 /** `dropped`: the task closed the connection without a response. */

@@ -26,6 +26,8 @@ export interface ServiceRoutingInfo {
   readonly project?: string;
   /** Set for a sidecar, whose name and aliases resolve like the name of `Service`. */
   readonly networkOwner?: TaskSpec["NetworkOwner"];
+  /** Set while a rollout awaits its verdict: how often each proxy requests the service's routes. */
+  readonly probeIntervalMs?: number;
   /** Set if the service runs Kubernetes pods. */
   readonly runsPods?: true;
   /** Set if the entry describes an endpoint instead of a service. */

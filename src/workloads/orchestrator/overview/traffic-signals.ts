@@ -9,6 +9,7 @@ import {
   getNodeName,
   type NodeRow,
   type RequestCounts,
+  type RequestKind,
   type RoutingUpdateRequest,
   type TrafficSignals,
 } from "../../../model/workload/index.ts";
@@ -88,6 +89,7 @@ export class TrafficSignalStore {
           revisions: revisions.map((one) => ({
             ...one,
             idleSeconds: one.idleSeconds + ageSeconds,
+            ...(one.kinds && { kinds: one.kinds.map((kind) => addAge(kind, now - at)) }),
           })),
         }));
     });
@@ -97,8 +99,8 @@ export class TrafficSignalStore {
   limitPoll(poll: RoutingUpdateRequest): RoutingUpdateRequest {
     const { services } = this.#context.view();
     const isAwaited = poll.signals?.requests.some(
-      ({ upstream, revisions }) =>
-        revisions !== undefined &&
+      ({ upstream, revisions, probes }) =>
+        (revisions ?? probes) !== undefined &&
         services.get(getBackendId(upstream))?.updateStatus?.state === "updating",
     );
     return isAwaited ? { ...poll, waitMs: Math.min(poll.waitMs, REQUEST_CHECK_INTERVAL_MS) } : poll;
@@ -170,6 +172,15 @@ export class TrafficSignalStore {
     for (const id of this.#reports.keys())
       if (nodes.get(id) === undefined) this.#reports.delete(id);
   }
+}
+
+function addAge(kind: RequestKind, ms: number): RequestKind {
+  const { successAgeMs, failureAgesMs } = kind;
+  return {
+    ...kind,
+    successAgeMs: successAgeMs === undefined ? undefined : successAgeMs + ms,
+    failureAgesMs: failureAgesMs.map((age) => age + ms),
+  };
 }
 
 function getBackendId(upstream: string): string {

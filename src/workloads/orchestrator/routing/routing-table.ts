@@ -1,6 +1,7 @@
 import { diffTrees } from "../../../lib/util/collections/cow-diff.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
+  awaitsVerdict,
   ENDPOINT_NETWORK,
   type EndpointRow,
   getTaskLabels,
@@ -8,7 +9,6 @@ import {
   type RoutingTableUpdate,
   SERVICE_OPTION_LABELS,
   type ServiceRoutingInfo,
-  type ServiceRow,
   STACK_NAMESPACE_LABEL,
   type TaskBackendPorts,
   type TaskRoutingInfo,
@@ -28,6 +28,9 @@ import {
   toServiceBackend,
 } from "./routing-backends.ts";
 import { RoutingChangeLog } from "./routing-change-log.ts";
+
+/** How often all nodes together request a route from each revision during a rollout. */
+const ROUTE_PROBES_PER_SECOND = 5;
 
 /** Prefix of the service labels that control port publishing. */
 const PUBLISH_LABELS = "kvorum.publish.";
@@ -312,7 +315,7 @@ export class VersionedRoutingTable {
 
   *#readService(view: WorkloadStateView, id: string): Generator<void, void> {
     yield;
-    const head = toServiceHead(view.services.get(id), this.#routes.backendIds.has(id));
+    const head = toServiceHead(view, id, this.#routes.backendIds.has(id));
     const entry = this.#entries.get(id);
     if (deepEqual(entry?.head, head)) return;
     this.#history.add(id, undefined);
@@ -387,9 +390,10 @@ function toTrafficService(entry: Entry): ServiceRoutingInfo {
  * Returns a service's routing metadata, or `undefined` if it has no ingress ports, networks or
  * routes.
  */
-function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | undefined {
+function toServiceHead(view: WorkloadStateView, id: string, hasRoute: boolean): Head | undefined {
+  const row = view.services.get(id);
   if (row === undefined) return undefined;
-  const { id, spec, endpoint } = row;
+  const { spec, endpoint, updateStatus } = row;
   const ports = endpoint.ports.filter(
     ({ PublishMode, PublishedPort = 0 }) => PublishMode !== "host" && PublishedPort !== 0,
   );
@@ -410,6 +414,9 @@ function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | u
     virtualIps: putFirstNetworkFirst(endpoint.virtualIps, row),
     ...(project !== undefined && { project }),
     ...(networkOwner && { networkOwner }),
+    ...(awaitsVerdict(updateStatus) && {
+      probeIntervalMs: 1_000 * Math.ceil(view.nodes.size / ROUTE_PROBES_PER_SECOND),
+    }),
     ...(spec.Owner?.FrontEnd === "kubernetes" && { runsPods: true }),
     ...(spec.Owner?.FrontEnd === "compose" && {
       aliases: networks.map(({ Target = "", Aliases = [] }) => ({

@@ -120,6 +120,8 @@ describe("while the database's agent is stopped [slow]", () => {
 
     swarm.setMemberStatus(nodeId, "alive");
     await swarm.run(2_000);
+    // The rollout first waits for the probes of its route, which these nodes do not send.
+    await skip(swarm, 12_000);
     await skip(swarm, 10_000);
     assert.equal(findService(swarm.view, "shop_web").updateStatus?.state, "completed");
   });

@@ -1,6 +1,7 @@
 import { createServer } from "node:http";
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
 import { runInBackground } from "../../../../lib/util/async/background.ts";
+import { appendToGroup } from "../../../../lib/util/collections/maps.ts";
 import { parseCidrs, type Subnet } from "../../../../lib/util/net/subnet.ts";
 import {
   getServiceOptions,
@@ -18,6 +19,7 @@ import {
   type ProxyBackend,
   RoundRobinBalancer,
 } from "../proxy/index.ts";
+import { getRequestKindName, type ProbePlan } from "../signals/index.ts";
 import { logAccess } from "./access-log.ts";
 import { addDefaultRedirects, findChallengeResponse } from "./acme.ts";
 import { ALPN_PROTOCOLS, CertificateStore } from "./certificates.ts";
@@ -38,6 +40,7 @@ import {
 } from "./paths.ts";
 import { RouteGuard } from "./route-guard.ts";
 import { RouteMatcher } from "./route-matcher.ts";
+import { planProbes } from "./route-probes.ts";
 import { RouteSettler } from "./route-settler.ts";
 
 /** The tasks behind one port of a service or endpoint. */
@@ -117,6 +120,7 @@ export class HttpIngressProxy implements IngressProxy {
 
   async update({ config, openPorts }: IngressState): Promise<void> {
     if (config !== this.#config) this.#configuring = this.#configure(config);
+    this.#options.requests?.setProbePlans(this.#planProbes(config));
     const { http, https } = this.#options.ports;
     // The HTTP port does not wait for the certificates, because generating keys takes a while.
     await Promise.all([this.#http.setOpen(openPorts.includes(http)), this.#configuring]);
@@ -150,6 +154,25 @@ export class HttpIngressProxy implements IngressProxy {
     for (const key of this.#upstreams.keys()) if (!used.has(key)) this.#upstreams.delete(key);
     await this.#certificates.configure(config);
     this.#tlsServer.setSecureContext(this.#certificates.serverOptions);
+  }
+
+  /** Plans the probes of the upstreams whose rollouts await a verdict. */
+  #planProbes({ routes }: IngressProxyConfig): ReadonlyMap<string, ProbePlan> {
+    const { clock, random, findService } = this.#options;
+    const byUpstream = new Map<string, IngressRoute[]>();
+    for (const route of routes)
+      if (route.backend && findService(route.backend.id)?.probeIntervalMs !== undefined)
+        appendToGroup(byUpstream, getUpstreamKey(route.backend), route);
+    const plans = new Map<string, ProbePlan>();
+    for (const [key, own] of byUpstream) {
+      const backend = own[0]?.backend;
+      const intervalMs = backend && findService(backend.id)?.probeIntervalMs;
+      if (backend === undefined || intervalMs === undefined) continue;
+      const listBackends = () => this.#getBalancer(backend).backends;
+      const hasCertificate = (host: string): boolean => this.#certificates.covers(host);
+      plans.set(key, planProbes(own, { clock, random, intervalMs, listBackends, hasCertificate }));
+    }
+    return plans;
   }
 
   #handle(exchange: HttpExchange): void {
@@ -243,7 +266,8 @@ export class HttpIngressProxy implements IngressProxy {
     const isStream = asksForStream(request.exchange.headers);
     const attempt = counter.begin(backend, upstream.balancer.backends, isStream);
     request.attempt = attempt;
-    return attempt && ((outcome) => counter.end(attempt, outcome));
+    const kindName = getRequestKindName(request.exchange.method, request.url);
+    return attempt && ((outcome) => counter.end(attempt, outcome, kindName));
   }
 
   #recordOutcome(

@@ -9,8 +9,9 @@ import { crashOnBug } from "../../../../lib/util/assert.ts";
 import { runInBackground } from "../../../../lib/util/async/background.ts";
 import type { RequestFailure, RequestSignal } from "../../../../model/workload/index.ts";
 import { RevisionCounter } from "./revision-counter.ts";
+import { type ProbePlan, RouteProber } from "./route-prober.ts";
 
-/** Bounds a node's report. Upstreams with failures come first. */
+/** Bounds a node's report. Upstreams with a rollout or with failures come first. */
 const MAX_REPORTED_UPSTREAMS = 100;
 const MAX_PROBED_TASKS = 4;
 
@@ -29,6 +30,7 @@ export class RequestMonitor implements Disposable {
   readonly #clock: Clock;
   readonly #probe: (task: HostPort) => Promise<string | undefined>;
   readonly #upstreams = new Map<string, Upstream>();
+  readonly #probers = new Map<string, RouteProber>();
   #isDisposed = false;
 
   /** `probe` returns an error message if a task does not accept a connection. */
@@ -60,13 +62,29 @@ export class RequestMonitor implements Disposable {
     runInBackground(this.#probeWhileIdle(upstream, listTasks, upstream.probing.signal), crashOnBug);
   }
 
-  /** Lists the upstreams with recent attempts, and forgets the others. */
+  /** Probes the routes of these upstreams, and of no others. */
+  setProbePlans(plans: ReadonlyMap<string, ProbePlan>): void {
+    for (const [key, prober] of this.#probers) {
+      if (plans.has(key)) continue;
+      prober[Symbol.dispose]();
+      this.#probers.delete(key);
+    }
+    for (const [key, plan] of this.#isDisposed ? [] : plans) {
+      const prober = this.#probers.get(key) ?? new RouteProber(this.#clock, plan);
+      prober.plan = plan;
+      this.#probers.set(key, prober);
+      this.#getUpstream(key);
+    }
+  }
+
+  /** Lists the upstreams with probes or recent attempts, and forgets the others. */
   list(): readonly RequestSignal[] {
     const signals: RequestSignal[] = [];
     for (const [upstream, { requests, attempts, revisions, probing }] of this.#upstreams) {
-      const byRevision = revisions.list();
+      const probes = this.#probers.get(upstream)?.list();
+      const byRevision = revisions.list(probes !== undefined);
       const { cause } = attempts;
-      if (attempts.count().total === 0 && probing === undefined && revisions.isIdle)
+      if (attempts.count().total === 0 && !probing && !probes && revisions.isIdle)
         this.#upstreams.delete(upstream);
       else
         signals.push({
@@ -76,17 +94,19 @@ export class RequestMonitor implements Disposable {
           verdict: attempts.judge(),
           ...(cause === "broken" ? { cause: "server-error", isBroken: true } : { cause }),
           ...(byRevision.length > 0 && { revisions: byRevision }),
+          ...(probes && { probes }),
         });
     }
+    const getRank = ({ probes, verdict }: RequestSignal): number =>
+      probes ? 0 : 1 + Number(verdict === "ok");
     return signals
-      .sort(
-        (a, b) => Number(a.verdict === "ok") - Number(b.verdict === "ok") || b.failed - a.failed,
-      )
+      .sort((a, b) => getRank(a) - getRank(b) || b.failed - a.failed)
       .slice(0, MAX_REPORTED_UPSTREAMS);
   }
 
   [Symbol.dispose](): void {
     this.#isDisposed = true;
+    this.setProbePlans(new Map());
     for (const { probing } of this.#upstreams.values()) probing?.abort();
     this.#upstreams.clear();
   }

@@ -5,6 +5,7 @@ import {
   HANG_TIMEOUT_MS,
   type RevisionRequests,
 } from "../../../../model/workload/index.ts";
+import { RequestKindTable } from "./request-kinds.ts";
 
 /** Beyond this number, the revision whose count began first is dropped. */
 const MAX_REVISIONS = 8;
@@ -21,6 +22,7 @@ type Interval = Record<Exclude<AttemptOutcome, "refused" | "dropped"> | "started
 
 /** What is known of a revision regardless of the period that is compared. */
 interface History {
+  readonly kinds: RequestKindTable;
   total: number;
   failed: number;
   longestWait: { readonly ms: number; readonly at: number };
@@ -121,7 +123,7 @@ export class RevisionCounter {
   }
 
   /** Ends an attempt. Without an outcome, it says nothing about its task. */
-  end(attempt: CountedAttempt, outcome: AttemptOutcome | undefined): void {
+  end(attempt: CountedAttempt, outcome: AttemptOutcome | undefined, kindName: string): void {
     const { task } = attempt;
     let { totals } = attempt;
     const now = this.#clock.now();
@@ -138,10 +140,12 @@ export class RevisionCounter {
     // Docker's port forwarder accepts and drops connections until the task listens.
     const dropOutcome = (): "refused" | "failed" =>
       this.#coldTasks.has(task.taskId) ? "refused" : "failed";
-    this.#record(totals, outcome === "dropped" ? dropOutcome() : outcome, now);
+    const counted = outcome === "dropped" ? dropOutcome() : outcome;
+    this.#record(totals, counted, now);
+    totals.history.kinds.record(kindName, counted, now);
   }
 
-  list(): readonly RevisionRequests[] {
+  list(withKinds = false): readonly RevisionRequests[] {
     const now = this.#clock.now();
     const open = [...this.#open];
     for (const attempt of open)
@@ -171,6 +175,7 @@ export class RevisionCounter {
         waitSeconds: Math.floor(waitMs / 1000),
         longestWaitSeconds: Math.floor(history.longestWait.ms / 1000),
         overall: { total: history.total, failed: history.failed },
+        ...(withKinds && { kinds: history.kinds.list(now) }),
       };
     });
   }
@@ -220,8 +225,12 @@ export class RevisionCounter {
   #restart(): void {
     const now = this.#clock.now();
     for (const revision of new Set(this.#backends.flatMap((one) => one.revision ?? []))) {
-      const empty = { total: 0, failed: 0, longestWait: { ms: 0, at: now } };
-      const history = this.#totals.get(revision)?.history ?? empty;
+      const history = this.#totals.get(revision)?.history ?? {
+        kinds: new RequestKindTable(),
+        total: 0,
+        failed: 0,
+        longestWait: { ms: 0, at: now },
+      };
       this.#totals.delete(revision);
       this.#totals.set(revision, {
         history,

@@ -1,5 +1,6 @@
-// Judges the revision that is being rolled out by the requests that routes have sent to it.
-import { isWithinWindow } from "../../../../lib/util/wall-time.ts";
+// Judges the revision that is being rolled out by the requests that routes have sent to it. This
+// file compares the failure rates, and adds the findings about single routes and requests.
+import { isInFuture } from "../../../../lib/util/wall-time.ts";
 import {
   type Explanation,
   explain,
@@ -10,14 +11,23 @@ import {
 import {
   CLIENT_PATIENCE_MS,
   getContainerView,
-  HANG_TIMEOUT_MS,
   type RequestCounts,
   ROUTE_LABEL,
 } from "../../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { REQUEST_CHECK_INTERVAL_MS } from "../limits.ts";
+import { checkRequestKinds } from "./kind-check.ts";
 import { collectEvidence, type Evidence, type RevisionTotals } from "./request-evidence.ts";
-import { hasLastHealthySpec, wasRejected } from "./revision-health.ts";
+import { findRejection, hasLastHealthySpec } from "./revision-health.ts";
+import { checkRoutes } from "./route-check.ts";
+import {
+  findWorst,
+  getWarmUpMs,
+  MAX_ANSWER_WAIT_MS,
+  MIN_TRIAL_MS,
+  PATIENCE_MS,
+  type Trial,
+} from "./trial.ts";
 import { setFailingRequests, setUpdateMessage } from "./update-status.ts";
 
 /** A revision needs this many requests to pass. A service with fewer in five minutes is idle. */
@@ -26,12 +36,6 @@ const MIN_FAILURES = 5;
 const MIN_RATE_DIFFERENCE = 0.2;
 /** The threshold of the G-test. It is high because a rollout repeats the test every second. */
 const MIN_G_STATISTIC = 16;
-/** A verdict takes this long, so that a single burst decides nothing. */
-const MIN_TRIAL_MS = 3_000;
-/** How long a rollout waits for a warm-up, for `MIN_REQUESTS`, or for the next request. */
-const PATIENCE_MS = 30_000;
-/** How long unanswered requests can prolong a trial. By then, most of those that hang count. */
-const MAX_ANSWER_WAIT_MS = 3 * HANG_TIMEOUT_MS;
 
 /** Says whether the rollout may take its next step, or else why the revision is rejected. */
 type RequestVerdict = "proceed" | "wait" | Explanation;
@@ -82,19 +86,29 @@ export function checkRequests(draft: ServiceDraft, deadlineMs: number): RequestV
   if (startTimes.length === 0 || !(isOnTrial || isConcurrent)) return "proceed";
   if (signals === undefined) return "wait";
   const rules = getRules(draft);
-  const isYoung = (ms: number) => (at: number) => isWithinWindow(at, ms, context.now);
-  const isWithin = (ms: number): boolean => startTimes.every(isYoung(ms));
+  const ages = startTimes.map((at) => (isInFuture(at, context.now) ? Infinity : context.now - at));
+  const isWithin = (ms: number): boolean => ages.every((age) => age < ms);
   const hasTimeLeft = isWithin(rules.periodMs + deadlineMs);
+  const trial: Trial = {
+    ...evidence,
+    signals,
+    updateAgeMs: context.now - service.updateStatus.startedAt,
+    oldestMs: Math.max(...ages),
+    youngestMs: Math.min(...ages),
+    hasHealthCheck: getContainerView(view.task.main).healthCheck !== undefined,
+    hasTimeLeft,
+  };
+  const routes = isOnTrial ? checkRoutes(trial) : "unknown";
+  const finding = isOnTrial ? findWorst([routes, checkRequestKinds(trial)]) : "unknown";
 
   const { errors, answered, settled, sent } = compareRevisions(evidence, rules);
   const worse = [errors, answered, settled].filter(rules.looksWorse);
   const looksWorse = worse.length > 0;
   const isRefusing = answered.current.total === 0 && current.refused > 0;
-  if (isOnTrial) setFailingRequests(draft, looksWorse || isRefusing);
+  if (isOnTrial) setFailingRequests(draft, looksWorse || isRefusing || finding === "failing");
   const proof = worse.findLast(isSignificantlyWorse);
   if (proof !== undefined) {
-    const warmUpMs = getContainerView(view.task.main).healthCheck ? MIN_TRIAL_MS : PATIENCE_MS;
-    if (hasTimeLeft && startTimes.some(isYoung(warmUpMs))) return "wait";
+    if (hasTimeLeft && trial.youngestMs < getWarmUpMs(trial)) return "wait";
     const percent = Math.round(100 * getRate(proof.current));
     const previousPercent = Math.round(100 * getRate(proof.baseline));
     const reason = explain("revision-fails", { percent, previousPercent });
@@ -102,6 +116,14 @@ export function checkRequests(draft: ServiceDraft, deadlineMs: number): RequestV
   }
   if (!isOnTrial) return "proceed";
 
+  const hasTraffic = evidence.recentRequests >= MIN_REQUESTS;
+  if (hasTraffic && isRefusing && !hasTimeLeft) {
+    const refusals = { failed: current.refused, total: current.refused };
+    return addCounts(explain("revision-refuses"), { ...settled, current: refusals }, 0);
+  }
+  if (typeof finding !== "string")
+    return settled.current.failed > 0 ? addCounts(finding, settled, current.hung) : finding;
+  if (finding === "waiting" || finding === "failing") return "wait";
   if (rules.periodMs > 0 && isWithin(rules.periodMs)) return "wait";
   // Quick responses arrive first, so they must not approve a revision whose other requests hang.
   const mayHang = !looksWorse && (rules.looksWorse(sent) || hasUnusualWait(evidence));
@@ -112,16 +134,12 @@ export function checkRequests(draft: ServiceDraft, deadlineMs: number): RequestV
     return isWithin(MIN_TRIAL_MS)
       ? "wait"
       : endTrial(draft, addCounts(explain("requests-pass"), settled, current.hung));
-  const isRetry = wasRejected(service);
-  const hasTraffic = evidence.recentRequests >= MIN_REQUESTS;
+  const rejection = findRejection(service);
+  const isRetry = rejection !== undefined && !(rejection.hasFailedRoute && routes === "passed");
   const hasBaseline = isConcurrent || answered.baseline.total >= MIN_REQUESTS;
   const isOpen = hasEnough ? looksWorse && hasBaseline : !works;
   const isEarly = isWithin(PATIENCE_MS);
   if (hasTimeLeft && (hasTraffic ? isEarly || isOpen : isEarly && isRetry)) return "wait";
-  if (hasTraffic && isRefusing) {
-    const refusals = { failed: current.refused, total: current.refused };
-    return addCounts(explain("revision-refuses"), { ...settled, current: refusals }, 0);
-  }
   if (isRetry && !works) return explain("still-rejected", settled.current);
   const counts =
     evidence.overall.total > settled.current.total ? evidence.overall : settled.current;

@@ -27,6 +27,9 @@ export interface RevisionTotals {
 }
 
 export interface Evidence {
+  /** The spec indexes of the current revision's serving tasks, and of the last healthy revision. */
+  readonly ownIndexes: ReadonlySet<number>;
+  readonly baselineIndexes: ReadonlySet<number>;
   /** When each serving task of the current revision became available. */
   readonly startTimes: readonly number[];
   /** True while the last healthy revision serves too. */
@@ -65,6 +68,8 @@ export function collectEvidence(draft: ServiceDraft, signals: readonly RequestSi
     !isConcurrent && sumReports(previous).longestWaitSeconds >= LONG_POLL_SECONDS;
   const overall = reports.filter(isOwn).map(getOverallCounts);
   return {
+    ownIndexes,
+    baselineIndexes,
     startTimes: own.map((task) => getAvailableTime(draft, task) ?? context.now),
     isConcurrent,
     recentRequests: isActive ? sum(signals.map(({ total }) => total)) : 0,

@@ -28,6 +28,8 @@ interface HealthEvidence {
   readonly rollout: "partial" | "unconfirmed" | "ended" | "succeeded";
 }
 
+type Rejection = Pick<RevisionHealth, "isRejected" | "hasFailedRoute">;
+
 /** Caches by spec index whether tasks belong to a version, because comparing specs is slow. */
 const getMatchCache = memoizeByObject((_version: ServiceVersion) => new Map<number, boolean>());
 
@@ -55,13 +57,20 @@ export function planRevisionHealth(draft: ServiceDraft): void {
 }
 
 /** Reports whether the current revision is rejected, or repeats one that was. */
-export const wasRejected: (service: ServiceRow) => boolean = memoizeByObject((service) => {
+export function wasRejected(service: ServiceRow): boolean {
+  return findRejection(service) !== undefined;
+}
+
+export function findRejection(service: ServiceRow): Rejection | undefined {
+  return listJudgments(service).find((record) => record?.isRejected);
+}
+
+const listJudgments = memoizeByObject((service: ServiceRow): readonly (Rejection | undefined)[] => {
   const { taskSpec } = getServiceView(service.spec);
   // `compose up` retries a failed update by forcing it.
   const isRepeated = (spec: TaskSpec): boolean =>
     haveSameWorkload({ ...spec, ForceUpdate: taskSpec.ForceUpdate }, taskSpec);
-  const records = [getRevisionHealth(service), findJudgedVersion(service, isRepeated)];
-  return records.some((record) => record?.isRejected);
+  return [getRevisionHealth(service), findJudgedVersion(service, isRepeated)];
 });
 
 /** Reports whether the current revision is rejected, and its rollout has failed. */
@@ -145,8 +154,9 @@ export function recordHealth(
 export function toVersionHealth(
   health: RevisionHealth | undefined,
   now: number,
-): Pick<ServiceVersion, "unhealthy" | "monitoredUntil" | "isRejected"> {
-  if (health?.isRejected) return { unhealthy: true, isRejected: true };
+): Pick<ServiceVersion, "unhealthy" | "monitoredUntil" | keyof Rejection> {
+  const { isRejected, hasFailedRoute } = health ?? {};
+  if (isRejected) return { unhealthy: true, isRejected, ...(hasFailedRoute && { hasFailedRoute }) };
   if (health?.state !== "healthy") return { unhealthy: true };
   return isFinal(health, now) ? {} : { monitoredUntil: health.monitoredUntil };
 }

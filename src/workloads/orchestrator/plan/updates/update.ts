@@ -1,4 +1,4 @@
-import { type Explanation, encodeMessage, explain } from "../../../../model/index.ts";
+import { type Explanation, encodeMessage, explain, findPart } from "../../../../model/index.ts";
 import {
   type BatchStrategy,
   getServiceView,
@@ -57,7 +57,8 @@ export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
   if (verdict === "wait") return;
   if (verdict !== "proceed") {
     const { specIndex } = service;
-    draft.changeService({ health: { state: "failing", isRejected: true, specIndex } });
+    const cause = findPart(verdict, "route-fails", "route-unanswered") && { hasFailedRoute: true };
+    draft.changeService({ health: { state: "failing", isRejected: true, ...cause, specIndex } });
     return handleUpdateFailure(draft, strategy, {
       paused: explain("update-paused-for", { reason: verdict }),
       rolledBack: explain("update-rolled-back-for", { reason: verdict }),

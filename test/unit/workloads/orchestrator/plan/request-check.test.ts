@@ -5,7 +5,13 @@ import { findPart, recognizeExplanation } from "../../../../../src/model/index.t
 import { getServiceProgress } from "../../../../../src/workloads/api/compose/index.ts";
 import { assessService } from "../../../../../src/workloads/orchestrator/overview/service.ts";
 import { promoteService } from "../../../../../src/workloads/orchestrator/plan/index.ts";
-import { type Application, failIf, RoutedSite, type SiteOptions } from "../support/routed-site.ts";
+import {
+  type Application,
+  failIf,
+  PROBE,
+  RoutedSite,
+  type SiteOptions,
+} from "../support/routed-site.ts";
 import { evict, listActive, replicas, updateConfig } from "../support/workloads.ts";
 
 const GOOD = failIf(() => false);
@@ -156,7 +162,8 @@ describe("a release that fails its requests [slow]", () => {
   });
 
   it("stays rejected after a manual rollback", async () => {
-    await using site = await RoutedSite.deploy(BROKEN);
+    const respond = failIf(({ isNew, name }) => isNew && name !== PROBE);
+    await using site = await RoutedSite.deploy(respond);
     await site.finish();
     site.perSecond = 0;
     site.swarm.rollBack("web");

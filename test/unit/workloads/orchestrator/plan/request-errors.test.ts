@@ -8,12 +8,23 @@ import {
   compareFor,
   failIf,
   HANGS,
+  PROBE,
   RoutedSite,
   type SiteOptions,
 } from "../support/routed-site.ts";
 
 const RELEASES = Number(process.env["RELEASES"] ?? 4);
 const REQUESTS_PER_SECOND = [0.2, 0.5, 2, 10, 100];
+/** The visitors' requests, each as often as it is listed. Every eighth has a path of its own. */
+const REQUESTS = [
+  PROBE,
+  PROBE,
+  "GET /list",
+  "GET /list",
+  "GET /app.js",
+  "GET /cart",
+  "POST /orders",
+];
 
 type Scenario = (random: ReturnType<typeof seeded>, hasHealthCheck: boolean) => Application;
 
@@ -23,6 +34,25 @@ const GOOD_RELEASES: Readonly<Record<string, Scenario>> = {
     return failIf(({ isNew, taskAgeMs }) => isNew && taskAgeMs < warmUpMs);
   },
   "one of two URLs that always fails": () => failIf(({ sequence }) => sequence % 2 === 0),
+  "a page that always fails": () => failIf(({ name }) => name === "GET /list"),
+  "a renamed asset":
+    () =>
+    ({ isNew, name }) =>
+      isNew && name === "GET /app.js" ? "client-error" : "succeeded",
+  "a login page, old or new": (random) => {
+    const status = [302, 401, 403][random.int(3)] ?? assert.fail();
+    const isAdded = status !== 403 && random.int(2) === 0;
+    const outcome = status === 302 ? "succeeded" : "client-error";
+    return ({ isNew, name }) =>
+      name === PROBE && (isNew || !isAdded) ? { afterMs: 0, outcome, status } : "succeeded";
+  },
+  "a shared outage of one page": (random) => {
+    const startMs = random.int(10_000) - 2_000;
+    const endMs = startMs + random.int(120_000);
+    return failIf(
+      ({ name, sinceUpdateMs: at }) => name === "POST /orders" && at >= startMs && at < endMs,
+    );
+  },
   "a shared outage": (random) => {
     const startMs = random.int(25_000) - 5_000;
     const endMs = startMs + random.int(60_000);
@@ -50,7 +80,8 @@ async function listErrors(
   releases = RELEASES,
 ): Promise<number[]> {
   const errors: number[] = [];
-  for (const [position, perSecond] of REQUESTS_PER_SECOND.entries()) {
+  for (const [position, rate] of REQUESTS_PER_SECOND.entries()) {
+    const perSecond = options.perSecond ?? rate;
     const before = errors.length;
     let totalMs = 0;
     for (let release = 0; release < releases; release++) {
@@ -61,6 +92,7 @@ async function listErrors(
         seed,
         perSecond,
         hasHealthCheck,
+        getName: (sequence) => REQUESTS[random.int(8)] ?? `GET /items/${sequence}`,
         count: 2 + random.int(2),
         proxyCount: 1 + random.int(3),
         update: { Order: random.int(2) === 0 ? "start-first" : "stop-first" },
@@ -88,6 +120,14 @@ describe("the errors of the request check [slow]", () => {
       assert.ok(seeds.length <= total / 200, `seeds ${seeds}`);
     });
 
+  it("rejects at most 1 of 200 good releases without visitors", async (t) => {
+    const scenarios = Object.values(GOOD_RELEASES);
+    const seeds: number[] = [];
+    for (const scenario of scenarios)
+      seeds.push(...(await listErrors(t, scenario, "paused", { perSecond: 0 })));
+    assert.ok(seeds.length <= (scenarios.length * total) / 200, `seeds ${seeds}`);
+  });
+
   it("misses no release that fails every request", async (t) => {
     assert.deepEqual(await listErrors(t, () => failIf(({ isNew }) => isNew), "completed"), []);
   });
@@ -110,9 +150,11 @@ describe("the errors of the strict comparison [slow]", () => {
   const options = compareFor("1m");
 
   it("rejects at most 1 of 200 good releases", async (t) => {
-    const scenarios = Object.values(GOOD_RELEASES);
-    // The default of `RELEASES` makes 200 rollouts, each of which repeats the test every second.
-    const releases = 2 * RELEASES;
+    // This comparison counts a 4xx status as a failure. Each rollout repeats it every second.
+    const scenarios = Object.entries(GOOD_RELEASES).flatMap(([name, scenario]) =>
+      /renamed|login/.test(name) ? [] : scenario,
+    );
+    const releases = Math.ceil(1.5 * RELEASES);
     const seeds: number[] = [];
     for (const scenario of scenarios)
       seeds.push(...(await listErrors(t, scenario, "paused", options, releases)));

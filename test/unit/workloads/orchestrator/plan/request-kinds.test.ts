@@ -9,6 +9,7 @@ import {
   compareFor,
   failIf,
   HANGS,
+  PROBE,
   RoutedSite,
   type SiteOptions,
 } from "../support/routed-site.ts";
@@ -148,7 +149,7 @@ describe("the counts of a verdict [slow]", () => {
   });
 
   it("include the visitors who came after a rollout had continued without them", async () => {
-    const broken = failIf(({ isNew }) => isNew);
+    const broken = failIf(({ isNew, name }) => isNew && name !== PROBE);
     await using site = await RoutedSite.deploy(broken, { count: 1, perSecond: 0 });
     while (!site.swarm.service("web").updateStatus?.message.includes("0 of 0")) await site.run(500);
     site.perSecond = 20;

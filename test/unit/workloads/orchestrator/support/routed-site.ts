@@ -1,15 +1,21 @@
 // A routed service with visitors, on virtual time. It joins the planner, the routing table, and each
-// node's balancer and request counters. Only the application and the transport are simulated.
+// node's balancer, prober and counters. Only the application and the transport are simulated.
 import assert from "node:assert/strict";
+import { sleepUnlessAborted } from "../../../../../src/lib/platform/index.ts";
 import {
   type AttemptOutcome,
   getServiceOptions,
   getTaskReadyTime,
   type ServiceRoutingInfo,
+  type TaskRow,
   type UpdateConfig,
   type UpdateStatus,
 } from "../../../../../src/model/workload/index.ts";
 import { RoundRobinBalancer } from "../../../../../src/workloads/agent/network/proxy/balancer.ts";
+import type {
+  ProbePlan,
+  ProbeRequest,
+} from "../../../../../src/workloads/agent/network/signals/index.ts";
 import { RequestMonitor } from "../../../../../src/workloads/agent/network/signals/request-monitor.ts";
 import { isUpdating } from "../../../../../src/workloads/orchestrator/plan/index.ts";
 import { VersionedRoutingTable } from "../../../../../src/workloads/orchestrator/routing/routing-table.ts";
@@ -22,6 +28,8 @@ interface Visit {
   readonly sinceUpdateMs: number;
   readonly taskAgeMs: number;
   readonly sequence: number;
+  /** The method and path. The proxies' own requests are `PROBE`. */
+  readonly name: string;
 }
 
 /** A response that takes time. It never ends if `afterMs` is infinite. */
@@ -30,6 +38,8 @@ interface SlowResponse {
   /** `page` and `stream` send their headers at once, and `download` keeps sending. */
   readonly kind?: "page" | "stream" | "download";
   readonly outcome?: AttemptOutcome;
+  /** The status that a probe gets, if the outcome's usual one does not fit. */
+  readonly status?: number;
 }
 
 export type Application = (visit: Visit) => AttemptOutcome | SlowResponse;
@@ -43,12 +53,26 @@ export interface SiteOptions {
   readonly isCompose?: boolean;
   readonly labels?: Readonly<Record<string, string>>;
   readonly update?: Partial<UpdateConfig>;
+  /** Returns the method and path of a visit. By default, no two visits have the same path. */
+  readonly getName?: (sequence: number) => string;
+  /** If false, the proxies report no more than those of 0.8.0. */
+  readonly canProbe?: boolean;
 }
 
 const UPSTREAM = "web:80";
 const STEP_MS = 500;
 const MAX_ROLLOUT_MS = 700_000;
+const PROBE_TIMEOUT_MS = 10_000;
+const STATUSES: Readonly<Record<AttemptOutcome, number>> = {
+  succeeded: 200,
+  "client-error": 400,
+  failed: 500,
+  hung: 200,
+  refused: 0,
+  dropped: 0,
+};
 
+export const PROBE = "GET /";
 export const HANGS: SlowResponse = { afterMs: Number.POSITIVE_INFINITY };
 
 /** Returns the options of a site that asks for the strict comparison. */
@@ -62,6 +86,7 @@ export class RoutedSite implements AsyncDisposable {
   perSecond: number;
   readonly #random: ReturnType<typeof seeded>;
   readonly #proxyCount: number;
+  readonly #options: SiteOptions;
   #proxies: readonly { balancer: RoundRobinBalancer; monitor: RequestMonitor }[] = [];
   #table = new VersionedRoutingTable();
   #routing: ServiceRoutingInfo | undefined;
@@ -74,6 +99,7 @@ export class RoutedSite implements AsyncDisposable {
 
   private constructor(respond: Application, options: SiteOptions) {
     this.respond = respond;
+    this.#options = options;
     this.perSecond = options.perSecond ?? 10;
     this.#random = seeded(options.seed ?? 1);
     this.#proxyCount = options.proxyCount ?? 1;
@@ -116,6 +142,7 @@ export class RoutedSite implements AsyncDisposable {
     const random = { ...context.platform.random, ...this.#random };
     this.swarm.electLeader();
     this.#table = new VersionedRoutingTable();
+    for (const { monitor } of this.#proxies) monitor[Symbol.dispose]();
     this.#proxies = Array.from({ length: this.#proxyCount }, () => ({
       balancer: new RoundRobinBalancer({ clock, random }),
       monitor: new RequestMonitor(clock, async () => undefined),
@@ -152,7 +179,10 @@ export class RoutedSite implements AsyncDisposable {
     const backends = (this.#routing?.tasks ?? []).map(({ id, host, revision = 0 }) => {
       return { taskId: id, host, port: 80, isLocal: false, revision };
     });
-    for (const { balancer } of this.#proxies) balancer.backends = backends;
+    for (const { balancer, monitor } of this.#proxies) {
+      balancer.backends = backends;
+      monitor.setProbePlans(this.#planProbes(balancer));
+    }
     this.#responses = this.#responses.filter((advance) => !advance());
     // Requests arrive as a Poisson process.
     this.#gap -= (this.perSecond * STEP_MS) / 1000;
@@ -162,20 +192,52 @@ export class RoutedSite implements AsyncDisposable {
     }
   }
 
+  #planProbes(balancer: RoundRobinBalancer): ReadonlyMap<string, ProbePlan> {
+    const intervalMs = this.#routing?.probeIntervalMs;
+    if (intervalMs === undefined || this.#options.canProbe === false) return new Map();
+    const listRequests = (): readonly ProbeRequest[] => {
+      const tasks = new Map(
+        balancer.backends.map(({ revision = 0, taskId }) => [revision, taskId]),
+      );
+      return [...tasks].map(([revision, taskId]) => ({
+        revision,
+        target: "shop.test/",
+        send: (signal) => this.#probe(taskId, signal),
+      }));
+    };
+    return new Map([[UPSTREAM, { firstDelayMs: 0, intervalMs, listRequests }]]);
+  }
+
+  async #probe(taskId: string, signal: AbortSignal): Promise<number | undefined> {
+    const task = this.swarm.view.tasks.get(taskId);
+    if (task === undefined) return undefined;
+    const { afterMs, kind, outcome = "succeeded", status } = this.#ask(task, PROBE, 1);
+    const waitMs = kind === undefined ? Math.min(afterMs, PROBE_TIMEOUT_MS) : 0;
+    if (waitMs > 0) await sleepUnlessAborted(this.swarm.clock, waitMs, signal);
+    return waitMs === PROBE_TIMEOUT_MS ? 0 : (status ?? STATUSES[outcome]);
+  }
+
+  #ask(task: TaskRow, name: string, sequence: number): SlowResponse {
+    const { clock } = this.swarm;
+    const response = this.respond({
+      isNew: task.spec.ContainerSpec?.Image === "app:2",
+      sinceUpdateMs: clock.now() - this.#updatedAt,
+      taskAgeMs: clock.wall() - (getTaskReadyTime(task) ?? 0),
+      sequence,
+      name,
+    });
+    return typeof response === "string" ? { afterMs: 0, outcome: response } : response;
+  }
+
   #visit(): void {
     const { clock, view } = this.swarm;
     const proxy = this.#proxies[this.#random.int(this.#proxyCount)] ?? assert.fail();
     const backend = proxy.balancer.next();
     const task = backend && view.tasks.get(backend.taskId);
     if (backend === undefined || task === undefined) return;
-    const response = this.respond({
-      isNew: task.spec.ContainerSpec?.Image === "app:2",
-      sinceUpdateMs: clock.now() - this.#updatedAt,
-      taskAgeMs: clock.wall() - (getTaskReadyTime(task) ?? 0),
-      sequence: this.#sequence++,
-    });
-    const slow = typeof response === "string" ? { afterMs: 0, outcome: response } : response;
-    const { afterMs, kind, outcome = "succeeded" }: SlowResponse = slow;
+    const sequence = this.#sequence++;
+    const name = this.#options.getName?.(sequence) ?? `GET /items/${sequence}`;
+    const { afterMs, kind, outcome = "succeeded" } = this.#ask(task, name, sequence);
     const counter = proxy.monitor.getRevisionCounter(UPSTREAM);
     counter.setPeriod(getServiceOptions(this.#routing?.labels ?? {}).compareMs);
     const attempt = counter.begin(backend, proxy.balancer.backends, kind === "stream");
@@ -186,7 +248,7 @@ export class RoutedSite implements AsyncDisposable {
       if (kind === "download") attempt.recordData();
       const isStopped = this.swarm.view.tasks.get(task.id)?.status.state !== "running";
       if (clock.now() < endsAt && !isStopped) return false;
-      counter.end(attempt, clock.now() < endsAt ? undefined : outcome);
+      counter.end(attempt, clock.now() < endsAt ? undefined : outcome, name);
       proxy.monitor.record(UPSTREAM, outcome === "failed" ? "server-error" : undefined);
       return true;
     };

@@ -1,0 +1,96 @@
+// Judges a new revision by each method and path that visitors request, so that healthy pages cannot
+// outvote a broken one. Only visitors repeat these requests.
+import { appendToGroup } from "../../../../lib/util/collections/maps.ts";
+import { explain } from "../../../../model/index.ts";
+import { FAILURE_HISTORY, type RequestKind } from "../../../../model/workload/index.ts";
+import {
+  type Finding,
+  findWorst,
+  getWarmUpMs,
+  MAX_ANSWER_WAIT_MS,
+  PATIENCE_MS,
+  type Trial,
+} from "./trial.ts";
+
+/** The failures in a row that reject a revision, if the old one fails no request of any kind. */
+const MIN_FAILURES = 3;
+/** A kind with this many successes, and this share of them, is likely to be requested soon. */
+const MIN_FREQUENT_SUCCESSES = 3;
+const MIN_FREQUENT_SHARE = 0.02;
+/** An older success or failure of the old revision says little about its next requests. */
+const RECENT_MS = 5 * 60_000;
+
+/** One kind of request to one revision, on all proxies. Ages are in milliseconds. */
+interface Outcomes {
+  readonly successes: number;
+  /** Infinity if there was no success. */
+  readonly successAge: number;
+  readonly failureAges: readonly number[];
+}
+
+/**
+ * Requires that no request which the old revision serves fails only on the new one. Gives visitors
+ * some time to send it the frequent ones.
+ */
+export function checkRequestKinds(trial: Trial): Finding {
+  if (!trial.isConcurrent) return "unknown";
+  const current = collectOutcomes(trial, trial.ownIndexes);
+  const served = [...collectOutcomes(trial, trial.baselineIndexes)].filter(
+    ([, { successes }]) => successes > 0,
+  );
+  const total = served.reduce((sum, [, { successes }]) => sum + successes, 0);
+  const minFrequent = Math.max(MIN_FREQUENT_SUCCESSES, MIN_FREQUENT_SHARE * total);
+  const mayWait = trial.hasTimeLeft && trial.oldestMs < PATIENCE_MS && trial.recentRequests > 0;
+  const isNoisy = served.some(([, { failureAges }]) =>
+    failureAges.some((age) => age < trial.updateAgeMs + RECENT_MS),
+  );
+  return findWorst(
+    served.map(([name, baseline]) => {
+      const own = current.get(name);
+      if (own !== undefined) return judgeKind(trial, name, { own, baseline, isNoisy });
+      const isDue = baseline.successes >= minFrequent && baseline.successAge < RECENT_MS;
+      return isDue && mayWait ? "waiting" : "unknown";
+    }),
+  );
+}
+
+interface KindEvidence {
+  readonly own: Outcomes;
+  readonly baseline: Outcomes;
+  /** True if the old revision now and then fails requests that it otherwise serves. */
+  readonly isNoisy: boolean;
+}
+
+function judgeKind(trial: Trial, text: string, { own, baseline, isNoisy }: KindEvidence): Finding {
+  const failures = own.failureAges.filter(
+    (age) => age < Math.min(own.successAge, trial.updateAgeMs),
+  );
+  if (failures.length === 0) return "passed";
+  const sharedWithin = Math.max(baseline.successAge, trial.oldestMs);
+  if (baseline.failureAges.some((age) => age <= sharedWithin)) return "unknown";
+  const [firstAge, lastAge] = [Math.max(...failures), Math.min(...failures)];
+  const isWarmUp = trial.youngestMs - lastAge < getWarmUpMs(trial);
+  // A success of the old revision between two failures rules out an outage that both share.
+  const isOnlyNew = baseline.successAge < firstAge && baseline.successAge >= lastAge;
+  if (isOnlyNew && !isWarmUp && failures.length >= (isNoisy ? FAILURE_HISTORY : MIN_FAILURES))
+    return explain("request-fails", { text, n: failures.length });
+  const isDoubtful = isNoisy || (isWarmUp && !trial.hasHealthCheck);
+  const hasWaited = !trial.hasTimeLeft || (isDoubtful && trial.oldestMs >= MAX_ANSWER_WAIT_MS);
+  return hasWaited ? "unknown" : "failing";
+}
+
+function collectOutcomes(
+  { signals }: Trial,
+  indexes: ReadonlySet<number>,
+): ReadonlyMap<string, Outcomes> {
+  const reports = signals.flatMap(({ revisions = [] }) => revisions);
+  const byName = new Map<string, RequestKind[]>();
+  for (const { kinds = [] } of reports.filter(({ revision }) => indexes.has(revision)))
+    for (const kind of kinds) appendToGroup(byName, kind.name, kind);
+  const sum = (kinds: readonly RequestKind[]): Outcomes => ({
+    successes: kinds.reduce((total, { successes }) => total + successes, 0),
+    successAge: Math.min(...kinds.map(({ successAgeMs = Infinity }) => successAgeMs)),
+    failureAges: kinds.flatMap(({ failureAgesMs }) => failureAgesMs),
+  });
+  return new Map([...byName].map(([name, kinds]) => [name, sum(kinds)]));
+}

@@ -23,7 +23,12 @@ export const AREAS: readonly Area[] = [
   {
     name: "recovery",
     sources: ["daemon/recovery/"],
-    tests: ["daemon/recovery/", "daemon/backup/continuous", "daemon/roles/install-epoch"],
+    tests: [
+      "daemon/recovery/",
+      "daemon/backup/continuous",
+      "daemon/backup/unreadable",
+      "daemon/roles/install-epoch",
+    ],
   },
   {
     name: "epochs",

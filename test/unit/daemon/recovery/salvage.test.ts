@@ -6,6 +6,7 @@ import { describe, it } from "node:test";
 import type { RaftLogEntry } from "../../../../src/cluster/raft/index.ts";
 import {
   DataEncryption,
+  markForRefill,
   mergeLogs,
   openDataDirectory,
   openTrustedStorage,
@@ -133,6 +134,16 @@ describe("salvage [slow]", () => {
     );
     const skipped = await salvage({ ...cluster, skipsGaps: true });
     assert.deepEqual(listKeys(skipped.state), KEYS.toSpliced(lost, 1));
+  });
+
+  it("doubts the snapshot of a server that was about to be refilled", async () => {
+    await using fixture = await StorageFixture.create();
+    const cluster = await writeCluster(fixture, { servers: 1, isCompacted: true });
+    const listDoubts = async () =>
+      (await salvage(cluster)).uncertain.filter((text) => text.includes("about to be replaced"));
+    assert.equal((await listDoubts()).length, 0);
+    await markForRefill(fixture.platform.files, cluster.directories[0] ?? "", "it differs");
+    assert.equal((await listDoubts()).length, 1);
   });
 
   it("reads a table that has lost its index", async () => {

@@ -35,4 +35,28 @@ export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
       "```",
     ].join("\n"),
   },
+  {
+    page: "docs/guides/service-discovery.md",
+    section: "Call one Node service from another",
+    command: "curl -s localhost:9000",
+    upgradeStep: "`mirrorSettings` reads one document, which must exist",
+    remedy: [
+      "```console",
+      "$ echo '{}' | kvorum kv apply -document -yes shop/settings -",
+      "…",
+      "$ PORT=9000 node shop.mjs 2> shop.log & shop=$!",
+      "```",
+      "```console retry varies",
+      "$ curl -s localhost:9000",
+      "Hello, Ada, from 4711",
+      "```",
+    ].join("\n"),
+  },
+  {
+    // The remedy above has created the key, so this command reports an update.
+    page: "docs/guides/service-discovery.md",
+    section: "Change a service's settings",
+    command: "kvorum kv apply -document -yes shop/settings shop.yaml",
+    upgradeStep: "`mirrorSettings` reads one document, which must exist",
+  },
 ];

@@ -92,7 +92,20 @@ export const AREAS: readonly Area[] = [
       "cli/kv-plans",
     ],
   },
-  { name: "reads", sources: ["server/reads/"], tests: ["server/reads/", "server/blocking"] },
+  {
+    name: "reads",
+    sources: ["server/reads/"],
+    tests: [
+      "server/reads/",
+      "server/blocking",
+      "server/catalog-read-cache",
+      "server/fast-reads",
+      "server/lagging-",
+      "server/large-reads/limiter",
+      "server/large-reads/sharing",
+      "server/large-reads/snapshots",
+    ],
+  },
   {
     name: "verification",
     sources: ["server/verification/"],

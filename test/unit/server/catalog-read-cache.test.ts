@@ -47,6 +47,18 @@ describe("CatalogReadCache", () => {
     assert.notEqual(of("web")(), first);
   });
 
+  it("reads again after the state was replaced, even at the same index", () => {
+    const state = { generation: 1, catalogIndex: 5 };
+    const call = { method: "Health.ServiceNodes", request: {}, options: READ } as const;
+    const read = new CatalogReadCache(state as never).share(call, () => ({
+      index: 5,
+      value: state.generation,
+    }));
+    read();
+    state.generation++;
+    assert.equal(read().value, 2);
+  });
+
   it("wakes every watcher of a shared result", () => {
     const { state, of } = setUp();
     const woken: string[] = [];

@@ -114,6 +114,42 @@ describe("a read on a leader that is deposed", () => {
   });
 });
 
+describe("a blocking query on a leader", () => {
+  it("ends with the leadership, unless it is stale", (t) => {
+    const requirements = [{}, STALE, { ...STALE, maxStaleMs: 100 }].map((options) => {
+      const { blocking, get } = createServer(t, "leader");
+      void get({ ...options, ...BLOCKING });
+      const [query] = (blocking.wait.mock.calls[0]?.arguments ?? []) as { requirement?: string }[];
+      return query?.requirement;
+    });
+    assert.deepEqual(requirements, ["leadership", undefined, "contact"]);
+  });
+
+  it("is confirmed again if it is consistent, before its result is served", async (t) => {
+    const { raft, change, get } = createServer(t, "leader");
+    const barrier = t.mock.method(raft, "readBarrier");
+    const response = get({ ...BLOCKING, consistency: "consistent" });
+    await setImmediate();
+    change.settle({ index: 9, value: undefined });
+    await response;
+    assert.equal(barrier.mock.callCount(), 2);
+  });
+});
+
+describe("consecutive responses", () => {
+  it("are shared only if their values, indexes and filtering are the same", async (t) => {
+    const { blocking, get } = createServer(t, "leader");
+    const respond = (result: object) => {
+      blocking.now = () => result;
+      return get({});
+    };
+    const base = { index: 5, value: { key: "a" } };
+    assert.equal(await respond(base), await respond({ ...base }));
+    for (const change of [{ value: { key: "b" } }, { index: 6 }, { filteredByAcls: true }])
+      assert.notDeepEqual(await respond(base), await respond({ ...base, ...change }));
+  });
+});
+
 describe("local reads for DNS", () => {
   const request = { nodeMeta: {}, near: "", options: { ...STALE, maxStaleMs: 100 } };
   const tryReads = ({ local }: Server): readonly boolean[] => [

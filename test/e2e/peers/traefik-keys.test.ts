@@ -112,8 +112,8 @@ it("Traefik routes alike from a file and from its keys, also after an undo", asy
   await assertRoutes("file");
   await assertRoutes("keys");
 
-  const { stderr } = await kv(...apply, "traefik/", file);
-  assert.match(stderr, /http\/routers\/secure\/tls gives no key/);
+  await assert.rejects(kv(...apply, "traefik/", file), /secure\/tls" is an empty mapping/);
+  await kv("delete", "traefik/http/routers/secure/tls");
   await waitForSecureRoute("keys", NOT_FOUND);
   await kv("undo", "-yes", "traefik/");
   await assertRoutes("keys");

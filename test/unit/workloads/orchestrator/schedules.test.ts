@@ -239,6 +239,24 @@ describe("the runs of a scheduled job [slow]", () => {
     assert.ok(site.problems().includes(FAILING));
   });
 
+  it("leave the lost node to which an earlier release had tied them for an image's volume", async () => {
+    await using site = await Site.start({});
+    const { swarm } = site;
+    await site.nextMinute();
+    const { nodeId, createIndex: index } = swarm.tasks("job")[0] ?? assert.fail();
+    const row = swarm.service("job");
+    swarm.putService({
+      ...row,
+      spec: { ...row.spec, Owner: { FrontEnd: "compose", Kind: "project", Name: "shop" } },
+      imageVolumes: ["/data"],
+      volumeBindings: { 1: { nodeId, agentId: nodeId, hostname: nodeId, index } },
+    });
+    swarm.nodes.get(nodeId)?.die();
+    swarm.setMemberStatus(nodeId, "failed");
+    await site.nextMinute();
+    assert.equal(await site.results(), "succeeded,succeeded");
+  });
+
   it("are dropped beyond the history limit, except for the last success", async () => {
     await using site = await Site.start({});
     await site.nextMinute();

@@ -1,4 +1,5 @@
-import { diffLines } from "../diff.ts";
+import { ErrorMessage } from "../components.tsx";
+import { useModule } from "../on-demand.ts";
 
 export const DIFF_CONTEXT_LINES = 4;
 const MARKS = { same: " ", added: "+", removed: "−" } as const;
@@ -10,9 +11,11 @@ interface DiffViewProps {
   readonly context?: number;
 }
 
-/** Shows the lines that differ between two texts. */
+/** Shows the lines that differ between two texts, after loading the code that compares them. */
 export function DiffView({ before, after, context }: DiffViewProps) {
-  const lines = diffLines(before, after);
+  const [module, error] = useModule(() => import("../diff.ts"));
+  if (module === undefined) return <ErrorMessage text={error} />;
+  const lines = module.diffLines(before, after);
   const isShown = (at: number): boolean =>
     context === undefined ||
     lines.slice(Math.max(0, at - context), at + context + 1).some(({ kind }) => kind !== "same");

@@ -83,9 +83,14 @@ describe("the restore of a volume whose restore hook was pending in the snapshot
 
 describe("the restore of a volume whose name has later data on other nodes", () => {
   /** Returns the restored row. `generations` describes the copies on n2 and the nodes after it. */
-  function restoreWithCopies(FrontEnd: string, isEmpty: boolean, generations: readonly number[]) {
-    const copies = generations.map((generation) => ({
-      localName: "new",
+  function restoreWithCopies(
+    FrontEnd: string,
+    isEmpty: boolean,
+    generations: readonly number[],
+    localNames: readonly string[] = [],
+  ) {
+    const copies = generations.map((generation, at) => ({
+      localName: localNames[at] ?? "new",
       name: "data",
       generation,
     }));
@@ -119,6 +124,12 @@ describe("the restore of a volume whose name has later data on other nodes", () 
 
   it("does not choose between copies of one generation", () => {
     assert.equal(findNode("kubernetes", true, [1, 1]), "n1");
+    assert.equal(findNode("kubernetes", true, [1, 1, 0]), "n1");
+  });
+
+  it("does not treat the data of another claim of that name as an older copy", () => {
+    const { binding } = restoreWithCopies("kubernetes", true, [2, 1], ["new", "other"]);
+    assert.equal(binding?.nodeId, "n1");
   });
 
   it("leaves a claim that has data, and a project's volume, where they are", () => {
@@ -163,6 +174,32 @@ describe("the restore of a volume whose claim was deleted in the snapshot", () =
     const retained = ownedBy("PersistentVolume", { "io.kvorum.retain": "true" });
     for (const row of [restoreVolume(retained, claimed), restoreVolume(released, released)])
       assert.equal(row.spec.Owner?.Kind, "PersistentVolume");
+  });
+});
+
+describe("the restore of a claim that was deleted and created again since the snapshot", () => {
+  const Owner = { FrontEnd: "kubernetes", Kind: "PersistentVolumeClaim", Name: "data" };
+
+  /** Returns the snapshot's row after the restore. The newer claim has its data on n2. */
+  function restoreOlderClaim(fields: object) {
+    const older = { ...VOLUME, spec: { ...VOLUME.spec, LocalName: "old", Owner }, ...fields };
+    const spec = { ...older.spec, LocalName: "new" };
+    const newer = { id: "w", spec, binding: bindTo("n2"), data: "required" };
+    const clusters = [createCluster(new SimRandom(1))];
+    const nodes = ["n1", "n2"].map((id) => createNode(new SimRandom(1), id));
+    const current = { clusters, nodes, volumes: [newer] };
+    const { restored } = restoreRows({ clusters, nodes, volumes: [older] }, current, 10);
+    const rows = restored.get("volumes")?.value as VolumeRow[];
+    return rows.find(({ id }) => id === "v");
+  }
+
+  it("unbinds the older claim if it was never used, so that it finds the newer data", () => {
+    const row = restoreOlderClaim({});
+    assert.deepEqual([row?.spec.Name, row?.binding], ["data", undefined]);
+  });
+
+  it("leaves the older claim bound to its own data", () => {
+    assert.equal(restoreOlderClaim({ data: "required" })?.binding?.nodeId, "n1");
   });
 });
 

@@ -1,6 +1,6 @@
 // The planner of `kv apply`, `import`, `restore` and `undo`: what to write, and in which order.
 import { createHash, randomBytes } from "node:crypto";
-import { hasLockFlags, SEMAPHORE_FLAGS } from "../../lib/util/net/lock-flags.ts";
+import { hasLockFlags, LOCK_FLAGS, SEMAPHORE_FLAGS } from "../../lib/util/net/lock-flags.ts";
 import { StatusError } from "./errors.ts";
 import type { KvPair } from "./kv.ts";
 
@@ -198,6 +198,12 @@ function planExistingKey(
 /** Reports whether changing a key could give a lock or a semaphore too many holders. */
 export function isCoordinationKey({ session, flags }: KvPair): boolean {
   return session !== "" || flags === SEMAPHORE_FLAGS;
+}
+
+/** Returns false for the keys of locks and the markers of folders. */
+export function isSetting(entry: KvPair): boolean {
+  if (isCoordinationKey(entry) || entry.flags === LOCK_FLAGS) return false;
+  return !entry.key.endsWith("/") || entry.value.length > 0;
 }
 
 export function isSameContent(a: RestoreEntry, b: RestoreEntry): boolean {

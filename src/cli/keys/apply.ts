@@ -1,6 +1,7 @@
 import {
   type Client,
   HistoryClient,
+  isSetting,
   KvClient,
   type RestoreChange,
 } from "../../api/client/index.ts";
@@ -125,7 +126,7 @@ function isListItem(path: string, { itemPrefixes }: Source): boolean {
 }
 
 /**
- * Throws `BadRequestError` for a folder whose name is a document, or a new document whose name is a
+ * Throws `BadRequestError` for a folder whose name is a document, or a document whose name is a
  * folder. The programs that read the stored form would not see the apply.
  */
 async function rejectOtherForm(client: Client, prefix: string, isDocument: boolean): Promise<void> {
@@ -134,20 +135,22 @@ async function rejectOtherForm(client: Client, prefix: string, isDocument: boole
   const kv = new KvClient(client);
   const shown = escapeToSingleLine(key);
   // A token for one form may not cover the other.
-  const stored = (await kv.get(key).catch(ignoreOperationalError))?.value;
-  if (!isDocument) {
-    if (stored === undefined || !isJsonDocument(stored.value)) return;
-    throw new BadRequestError(
-      `${shown} is a document, and its readers would not see a folder. Add -document, or first delete the key ${shown}`,
-    );
-  }
-  if (stored !== undefined) return;
-  const page = { limit: 1, after: `${key}/` };
-  const keys = await kv.keysPage(`${key}/`, "", page).catch(ignoreOperationalError);
-  if (keys?.value.length)
+  if (isDocument) {
+    if (!(await hasSettings(kv, `${key}/`).catch(ignoreOperationalError))) return;
     throw new BadRequestError(
       `${shown} is a folder, and its readers would not see a document. Omit -document, choose another name, or first run: kvorum kv delete -recurse ${shown}/`,
     );
+  }
+  const stored = (await kv.get(key).catch(ignoreOperationalError))?.value;
+  if (stored === undefined || !isJsonDocument(stored.value)) return;
+  throw new BadRequestError(
+    `${shown} is a document, and its readers would not see a folder. Add -document, or first delete the key ${shown}`,
+  );
+}
+
+async function hasSettings(kv: KvClient, folder: string): Promise<boolean> {
+  for await (const entries of kv.streamList(folder)) if (entries.some(isSetting)) return true;
+  return false;
 }
 
 function isJsonDocument(value: Buffer): boolean {

@@ -1,9 +1,10 @@
 // Reads settings that are one JSON value, as `kv apply -document` stores them.
+import { isSetting } from "../../api/client/index.ts";
 import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
 import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
-import { isSetting, type SettingsLayout } from "./layout.ts";
+import type { SettingsLayout } from "./layout.ts";
 import {
   rejectSettings,
   runSchema,

@@ -1,7 +1,7 @@
 // Reads settings that have one key for each value. The store keeps no types, so `8080` can be a
 // port or a password. Every value therefore reaches the schema as text.
 import { isUtf8 } from "node:buffer";
-import { type Client, KvClient } from "../../api/client/index.ts";
+import { type Client, isSetting, KvClient } from "../../api/client/index.ts";
 import { ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
 import {
   type ListStyle,
@@ -10,7 +10,7 @@ import {
   toFolderPrefix,
 } from "../../lib/util/nest-keys.ts";
 import type { MirrorOptions } from "../mirror.ts";
-import { isSetting, type SettingsLayout } from "./layout.ts";
+import type { SettingsLayout } from "./layout.ts";
 import { rejectSettings, runSchema, type SettingsDocument } from "./schema.ts";
 
 /** A document is a mapping or a list. A folder may share its name with any other value. */

@@ -1,4 +1,4 @@
-import { isCoordinationKey, type KvPair, LOCK_FLAGS } from "../../api/client/index.ts";
+import type { KvPair } from "../../api/client/index.ts";
 import type { SettingsSchema, Validation } from "./schema.ts";
 
 /** How a program's settings are stored in keys. */
@@ -16,10 +16,4 @@ export interface SettingsLayout {
   ): Promise<Validation<T>>;
   /** Names the place of an issue for an error message. */
   locate(path: string): string;
-}
-
-/** Returns false for the keys of locks and the markers of folders. */
-export function isSetting(entry: KvPair): boolean {
-  if (isCoordinationKey(entry) || entry.flags === LOCK_FLAGS) return false;
-  return !entry.key.endsWith("/") || entry.value.length > 0;
 }

@@ -364,6 +364,16 @@ describe("kv apply, import, restore and undo [slow]", () => {
     assert.equal(await print("get -keys -separator= form/"), "form/doc\nform/flat/a\n");
   });
 
+  it("updates a document beside a folder's marker, but not beside a setting", async () => {
+    await print("apply -yes -document mixed -", "a: 1");
+    await print("put mixed/");
+    await print("apply -yes -document mixed -", "a: 2");
+    await print("put mixed/a 3");
+    const { code, err } = await run("apply -yes -document mixed -", "a: 4");
+    assert.match(err, /is a folder.* kv delete -recurse mixed\//);
+    assert.deepEqual([code, JSON.parse(await print("get mixed"))], [1, { a: 2 }]);
+  });
+
   it("shows deletions first, and every changed line unless values are hidden", async () => {
     const toYaml = (text: string): string => `a: ${JSON.stringify(text)}\n`;
     await apply("d/", `${toYaml("port=1\n2\n3\n4\n5\n6\npw=old\n")}z: secret`);

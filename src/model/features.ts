@@ -77,6 +77,22 @@ const FEATURES = {
     since: 11,
     storedFields: { "services/job.dueTimes": "keep" },
   },
+  "accepted data of volumes": {
+    since: 11,
+    storedFields: {
+      "volumes/backup.data": "keep",
+      "volumes/backup.job.skipsSave": "keep",
+      "volumes/backup.recovery.dataId": "keep",
+      "volumes/backup.recovery.isAdopted": "keep",
+    },
+    rpcFields: {
+      "Backup.Finish/result.dataId": "keep",
+      "Backup.Finish/result.recovery.dataId": "keep",
+      "Backup.FinishRecovery/hasOtherData": "keep",
+      "Backup.Request/skipsSave": "keep",
+      "Swarm.Report/report.volumeData": "keep",
+    },
+  },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export function hasFeature(logVersion: number, name: keyof typeof FEATURES): boolean {

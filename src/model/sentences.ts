@@ -423,8 +423,6 @@ export const RECOGNIZED_SENTENCES = {
   "volume-removing": "volume {volume} is being removed",
   "task-had-not-started": "the task had not started: {reason}",
   "replica-was-unready": "the replica had been unready for {n}s",
-  "volume-disk-changed":
-    "warning: {volume} is now on the disk at {text}, which lacks any earlier writes that were not copied to it",
   "volume-started-empty": "warning: volume {volume} was not found in Docker, so it started empty",
   "volume-held": { text: "volume {volume} is held for {text}", wait: "open-ended" },
   "volume-data-missing": "the data of volume {volume} is missing on node {node}",
@@ -678,8 +676,12 @@ export const RECOGNIZED_SENTENCES = {
   "backup-snapshot-directory":
     "the leader saves one shortly after backup init, and then every backup.interval. If this persists, check that all nodes mount the same directory.",
   "backup-age": "The volume lacks any writes made after this backup ({text}).",
-  "backup-started-over":
-    "This is the newest backup, but the volume may have started over before it. For its earlier data, use --force and --backup: {text}",
+  "backup-other-data":
+    "A newer backup has data that the volume had not accepted. For that data, use --force and --backup: {text}",
+  "backup-of-replaced":
+    "The files that it replaced are saved. To go back, use --force and --backup {text}",
+  "volume-replaced":
+    "its directory is not the one that was backed up, so it may have started empty. Put that directory back, restore it with kvorum volume restore --force {volume}, or accept the current data with: {command}",
   "backup-earlier-volume":
     "An earlier volume had this name. For its data, use --force and --backup: {text}",
   "backup-later-volume":
@@ -782,10 +784,6 @@ export const RECOGNIZED_SENTENCES = {
   "directory-missing": "the data in {text} is missing on node {node}",
   "directory-replaced":
     "the data of {text} is missing on node {node}, and an empty directory is in its place",
-  "mount-missing": "nothing is mounted at {text} on node {node}, which {label} requires",
-  "mount-replaced":
-    "{text} on node {node} has another file system ({to}) than the one first seen there ({from})",
-  "mount-unknown": "the agent on node {node} cannot see whether {text} is mounted on the host",
   "backup-blocks-tasks":
     "its tasks are stopped for a backup that waits for {text}. To start them, run: {command}",
   "restore-mixed":
@@ -798,11 +796,13 @@ export const RECOGNIZED_SENTENCES = {
     "the tasks and backups of volume {volume} wait, because {text}; restore another backup with --force --backup ID, or to use its files as they are, run: {command} (with --hook, its label kvorum.backup.restore runs first)",
   "fix-directory": "bring it back, or create it to start without its data",
   "fix-unmounted": "mount its disk at {text}, or start with what is there now: {command}",
+  "fix-other-disk":
+    "mount the earlier disk ({from}) at {text}, or start with the one that is there now ({to}): {command}",
+  "fix-covered":
+    "it was on the disk at {from}, and the path now leads to the disk at {to}. Undo that, or start with what is there now: {command}",
+  "fix-new-node":
+    "it was last used on another node. Restore it, or start with what is there now: {command}",
   "fix-mount": "mount its disk or put the files back, or start without them: {command}",
-  "fix-mount-replaced":
-    "mount the first one again, or accept the new one and then restore any backups: {command}",
-  "fix-mount-unknown":
-    "run the agent directly on the engine's Linux host, with access to /proc/1, or remove {label}",
   "fix-missing-data":
     "restore it, adopt another copy if kvorum volume ls lists one, or give it up with: {command}",
 

@@ -322,6 +322,12 @@ const PROBLEMS = {
     area: "workloads",
     meaning: "A volume's backup has failed, or is up to an hour late",
   },
+  "volume-replaced": {
+    title: "Volume has other data",
+    area: "workloads",
+    meaning: "A backed-up volume's directory was [replaced](volumes.md#other-data)",
+    inspection: { command: "kvorum volume ls" },
+  },
   "volume-conflict": {
     title: "Volume has two writers",
     area: "workloads",

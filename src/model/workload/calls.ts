@@ -1,4 +1,5 @@
 import type { PageStream } from "../../lib/util/page-stream.ts";
+import type { VolumeDataReport } from "./backup/accepted-data.ts";
 import type {
   ClusterRow,
   ConfigRow,
@@ -50,7 +51,7 @@ export interface AssignedNode {
    */
   readonly observedRole: NodeRole;
   readonly availability: string;
-  /** The node's labels that store a `MountAdoption`. Servers before 0.8.0 omit them. */
+  /** The node's labels that store adoptions of directories. See `mount-adoptions.ts`. */
   readonly mountAdoptions?: Labels;
 }
 
@@ -160,6 +161,7 @@ export interface NodeReport {
   readonly inventory?: VolumeInventory | undefined;
   readonly volumeRequest?: VolumeRequest | undefined;
   readonly volumeDirectory?: VolumeDirectoryReport | undefined;
+  readonly volumeData?: VolumeDataReport | undefined;
   readonly volumeSizes?:
     | readonly { readonly localName: string; readonly bytes: number }[]
     | undefined;

@@ -95,6 +95,9 @@ const nodeReport = record<NodeReport>({
       imagePath: optional(stringSchema),
     }),
   ),
+  volumeData: optional(
+    record({ volumeId: stringSchema, acceptedId: stringSchema, dataId: stringSchema }),
+  ),
   volumeDirectory: optional(record({ volumeId: stringSchema, directoryId: stringSchema })),
   volumeSizes: optional(list(record({ localName: stringSchema, bytes: finiteNumberSchema }))),
   restartsRestoredTasks: optional(booleanSchema),

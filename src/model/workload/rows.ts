@@ -759,6 +759,17 @@ interface VolumeBackupState {
    */
   readonly series?: { readonly id: string; readonly agentId: string };
   readonly recovery?: VolumeRecovery;
+  /** Absent until a backup has read the data's ID, or a restore has written one. */
+  readonly data?: AcceptedData;
+}
+
+/** The data that a volume should have. Only a restore, an import and an adoption replace it. */
+export interface AcceptedData {
+  readonly id: string;
+  /** Unix milliseconds. */
+  readonly since: number;
+  /** The ID that the node has last read, if that is another one. */
+  readonly foundId?: string;
 }
 
 /** Marks restored files that no task or backup may use yet. */
@@ -767,6 +778,10 @@ export interface VolumeRecovery {
   readonly id: string;
   /** The shell command that makes the files usable. Without one, the operator must decide. */
   readonly hook?: string | undefined;
+  /** The data ID that the restore has written. The hook runs on no other files. */
+  readonly dataId?: string | undefined;
+  /** Set if the operator has adopted the volume since. Tasks then start on other files too. */
+  readonly isAdopted?: boolean;
   /** The last start of the hook. */
   readonly attempt?: { readonly taskId: string; readonly at: number };
   /** Why the operator must decide. Absent if the restore has not finished. */
@@ -788,6 +803,8 @@ export interface BackupJob {
   readonly backupId?: string;
   /** Allows a restore into a volume that exists. */
   readonly replaces?: boolean;
+  /** Replaces the current files without a backup of them. */
+  readonly skipsSave?: boolean;
   /** Forbids the backup of another volume that had the same name. */
   readonly needsOwnBackup?: boolean;
   /** What the job is waiting for, as a noun phrase for display. */

@@ -19,7 +19,6 @@ export const SERVICE_OPTION_LABELS = {
   rebalance: "kvorum.rebalance",
   volumes: "kvorum.volumes",
   sharedMounts: "kvorum.volumes.shared",
-  requiredMounts: "kvorum.volumes.mounts",
   allowsOtherWriters: "kvorum.volumes.multi-writer",
   canaries: "kvorum.update.canary",
   updateDeadlineMs: "kvorum.update.deadline",
@@ -52,8 +51,6 @@ export interface ServiceOptions {
   readonly volumes?: "data" | "cache" | "shared";
   /** The sources or targets of the individual mounts that do not pin replicas to nodes. */
   readonly sharedMounts?: readonly string[];
-  /** The paths on the host at which a file system must be mounted before a task starts. */
-  readonly requiredMounts?: readonly string[];
   /** Declares that other services are meant to write to this service's volumes too. */
   readonly allowsOtherWriters?: boolean;
   /**
@@ -103,9 +100,6 @@ export interface ServiceOptions {
  */
 const MAX_AUTOSCALE_WINDOW_MS = 86_400_000;
 
-/** A node checks every mount point before each start. */
-const MAX_REQUIRED_MOUNTS = 32;
-
 type Option = keyof ServiceOptions;
 
 const PARSERS: {
@@ -120,7 +114,6 @@ const PARSERS: {
       .map((name) => name.trim())
       .filter(Boolean),
   }),
-  requiredMounts: parseMountPoints,
   allowsOtherWriters: parseBooleanLabel,
   canaries: (text) =>
     /^\s*\d+\s*$/.test(text) ? { value: Number(text) } : { error: "expected a number of tasks" },
@@ -178,20 +171,6 @@ export function parseDurationLabel(text: string): ParsedLabel<number> {
   const value = tryParseDurationMs(text.trim());
   if (value === undefined) return { error: "expected a duration, such as 30s or 5m" };
   return value < 0 ? { error: "it must not be negative" } : { value };
-}
-
-function parseMountPoints(text: string): ParsedLabel<readonly string[]> {
-  const paths = text.split(",").map((path) => path.trim());
-  // An empty value is more often an unset variable than a wish to check nothing.
-  if (paths.includes("")) return { error: "expected mount points, such as /srv/db,/mnt/nfs" };
-  const invalid = paths.find((path) => !path.startsWith("/") || path.split("/").includes(".."));
-  if (invalid !== undefined) return { error: `"${invalid}" must be an absolute path without ".."` };
-  if (/\p{Cc}|[\s:]\//u.test(paths.join()))
-    return { error: "expected only paths on the host, separated by commas" };
-  const isTooLong = paths.length > MAX_REQUIRED_MOUNTS;
-  return isTooLong
-    ? { error: `at most ${MAX_REQUIRED_MOUNTS} paths are allowed` }
-    : { value: paths };
 }
 
 function parseReplicaBound(text: string): ParsedLabel<number> {

@@ -43,6 +43,19 @@ const SYSTEM_PATH =
 
 const NO_STORAGE: readonly SlotStorage[] = [];
 
+/** Reports whether a task can keep data in a bind mount, whether or not that pins the task. */
+export function isDataDirectory(labels: ServiceRow["spec"]["Labels"], mount: Mount): boolean {
+  if (mount.Type !== "bind" || mount.ReadOnly) return false;
+  const isDisposable = getServiceOptions(labels).volumes === "cache";
+  return !isDisposable && !SYSTEM_PATH.test(normalizeMountPath(mount.Source ?? ""));
+}
+
+/** Lists the bind mounts that any container of a task can write to. */
+export function listWritableBinds(spec: TaskSpec): readonly Mount[] {
+  const { storage } = getTaskView(spec);
+  return storage.flatMap((one) => (one.kind === "writable-bind" ? [one.mount] : []));
+}
+
 /** Reports whether a task belongs to a Compose project. The tasks of a stack do not. */
 export function isComposeTask({ serviceLabels }: Pick<TaskRow, "serviceLabels">): boolean {
   return serviceLabels[STACK_SERVICE_LABEL] !== undefined;

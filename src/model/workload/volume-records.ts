@@ -1,14 +1,11 @@
 // The rules for a volume's record that nodes, the leader and restores share.
-import { type Explanation, explain, findPart } from "../explanations.ts";
+import { type Explanation, findPart } from "../explanations.ts";
 import { hasBackupLabels } from "./backup/backups.ts";
 import type { NodeRow, TaskRow, VolumeRow } from "./rows.ts";
 import { ONE_OFF_LABEL } from "./run-state.ts";
-import {
-  getVolumeDisplayName,
-  getVolumeLocalName,
-  isEngineManagedVolume,
-  isMemoryVolume,
-} from "./volumes.ts";
+import { normalizeMountPath } from "./slot-storage.ts";
+import { getTaskView } from "./view/task.ts";
+import { getVolumeLocalName, isEngineManagedVolume, isMemoryVolume } from "./volumes.ts";
 
 /** Maximum slots in a record. It exceeds what one node runs, so only past users are dropped. */
 export const MAX_VOLUME_SLOTS = 1_000;
@@ -54,6 +51,18 @@ export function listVolumeSlots({ slots = [] }: VolumeRow, serviceName: string):
   return slots
     .filter((entry) => entry.slice(0, entry.lastIndexOf(".")) === serviceName)
     .map((entry) => Number(entry.slice(serviceName.length + 1)));
+}
+
+/** Reports whether a task of a volume's node mounts that volume. */
+export function isVolumeOfTask(row: VolumeRow, task: TaskRow): boolean {
+  if (task.volumes?.some(({ volumeId }) => volumeId === row.id)) return true;
+  if (row.slots?.includes(getVolumeSlot(task) ?? "")) return true;
+  const localName = getVolumeLocalName(row);
+  return getTaskView(task.spec).storage.some((one) =>
+    one.kind === "writable-bind"
+      ? normalizeMountPath(one.hostPath) === localName
+      : one.kind === "local" && one.name === localName,
+  );
 }
 
 export function addVolumeSlot(row: VolumeRow, slot: string | undefined): VolumeRow {
@@ -113,18 +122,9 @@ export function parseDiskRecord({ binding, directoryId = "" }: VolumeRow): strin
   return binding?.nodeId.endsWith(node) ? mountPoint : undefined;
 }
 
-/** Returns a warning if a volume's new record shows that it is on another disk. */
-export function explainDiskChange(row: VolumeRow, next: VolumeRow): Explanation | undefined {
-  const [before, after] = [parseDiskRecord(row), parseDiskRecord(next)];
-  if (before === undefined || after === undefined || before === after) return undefined;
-  return explain("volume-disk-changed", { volume: getVolumeDisplayName(row), text: after });
-}
-
-/** Reports whether a task's message says that it waits for a directory or a mount. */
+/** Reports whether a task's message says that it waits for a directory or a disk. */
 export function isAboutDisk(message: Explanation | undefined): boolean {
-  const directoryCodes = ["directory-missing", "directory-replaced"] as const;
-  const mountCodes = ["mount-missing", "mount-replaced", "mount-unknown"] as const;
-  return findPart(message, ...directoryCodes, ...mountCodes) !== undefined;
+  return findPart(message, "directory-missing", "directory-replaced") !== undefined;
 }
 
 /** Reports whether a row remains only to remember the disk of a directory that no service uses. */
@@ -132,7 +132,7 @@ export function isReleasedDirectory({ data, spec }: VolumeRow): boolean {
   return data === "removable" && spec.HostPath !== undefined;
 }
 
-/** Returns the row without its recorded mount point, which resets the node's disk check. */
+/** Returns the row without its recorded mount point, so that its node accepts any disk. */
 export function forgetDirectory(row: VolumeRow): VolumeRow {
   const { directoryId: _directoryId, ...rest } = row;
   return rest;

@@ -78,8 +78,6 @@ export interface TransferJob {
   readonly transfer: VolumeTransfer;
   /** For `prepare`, the tasks whose images and files the node must get. */
   readonly arriving?: readonly ArrivingTask[] | undefined;
-  /** For a move or an export, the mount points that the volume's services declare. */
-  readonly requiredMounts?: readonly string[] | undefined;
   /** For `copy`, the node that sends the volume. */
   readonly from?: TransferEndpoint | undefined;
 }

@@ -625,10 +625,6 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "реплика не была готова в течение {n} с",
     zh: "副本此前已有 {n} 秒 未就绪",
   },
-  "volume-disk-changed": {
-    ru: "предупреждение: {volume} теперь на диске {text}, где нет прежних записей, если их туда не скопировали",
-    zh: "警告：{volume} 现在位于挂载在 {text} 的磁盘上，其中没有未复制过去的先前写入",
-  },
   "volume-started-empty": {
     ru: "предупреждение: том {volume} не найден в Docker и создан пустым",
     zh: "警告：Docker 中找不到卷 {volume}，因此以空卷启动",
@@ -1145,9 +1141,17 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "В томе нет записей, сделанных после этой копии ({text}).",
     zh: "卷中不包含此备份（{text}）之后的写入。",
   },
-  "backup-started-over": {
-    ru: "Это новейшая копия, но до неё том мог быть создан заново. Для прежних данных укажите --force и --backup: {text}",
-    zh: "这是最新备份，但卷在此之前可能已重建。如需更早的数据，请使用 --force 和 --backup：{text}",
+  "backup-other-data": {
+    ru: "В более новой копии данные, которые для тома не были приняты. Чтобы получить их, укажите --force и --backup: {text}",
+    zh: "较新的备份包含该卷未接受的数据。如需这些数据，请使用 --force 和 --backup：{text}",
+  },
+  "backup-of-replaced": {
+    ru: "Заменённые файлы сохранены. Чтобы вернуть их, укажите --force и --backup {text}",
+    zh: "被替换的文件已保存。如需恢复，请使用 --force 和 --backup {text}",
+  },
+  "volume-replaced": {
+    ru: "его каталог не тот, с которого делались резервные копии, поэтому он мог запуститься пустым. Верните тот каталог, восстановите его командой kvorum volume restore --force {volume} или примите текущие данные: {command}",
+    zh: "其目录不是已备份的目录，因此可能以空数据启动。请放回原目录，用 kvorum volume restore --force {volume} 恢复，或接受当前数据：{command}",
   },
   "backup-earlier-volume": {
     ru: "Это имя раньше носил другой том. Для его данных укажите --force и --backup: {text}",
@@ -1483,18 +1487,6 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "на узле {node} нет данных {text}",
     zh: "节点 {node} 缺少 {text} 的数据",
   },
-  "mount-missing": {
-    ru: "на узле {node} в {text} ничего не смонтировано, хотя этого требует {label}",
-    zh: "节点 {node} 的 {text} 未挂载任何文件系统，而 {label} 要求挂载",
-  },
-  "mount-replaced": {
-    ru: "в {text} на узле {node} другая файловая система ({to}), а не та, что была там вначале ({from})",
-    zh: "节点 {node} 的 {text} 上的文件系统（{to}）与最初所见的（{from}）不同",
-  },
-  "mount-unknown": {
-    ru: "агент на узле {node} не видит, смонтирован ли {text} на хосте",
-    zh: "节点 {node} 上的代理无法查看主机是否挂载了 {text}",
-  },
   "backup-blocks-tasks": {
     ru: "его задачи остановлены для резервного копирования, которое ожидает: {text}. Чтобы запустить их, выполните: {command}",
     zh: "其任务因备份而停止，备份正在等待 {text}。要启动任务，请运行：{command}",
@@ -1523,17 +1515,21 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "смонтируйте диск в {text} или запустите с тем, что там есть сейчас: {command}",
     zh: "请将其磁盘挂载到 {text}，或使用现有内容启动：{command}",
   },
+  "fix-other-disk": {
+    ru: "смонтируйте прежний диск ({from}) в {text} или запустите с тем, который там сейчас ({to}): {command}",
+    zh: "请将原来的磁盘（{from}）挂载到 {text}，或使用现有磁盘（{to}）启动：{command}",
+  },
+  "fix-covered": {
+    ru: "они были на диске в {from}, а теперь путь ведёт на диск в {to}. Отмените это или запустите с тем, что там есть сейчас: {command}",
+    zh: "数据原在 {from} 的磁盘上，而该路径现在指向 {to} 的磁盘。请撤销此更改，或使用现有内容启动：{command}",
+  },
+  "fix-new-node": {
+    ru: "последний раз они использовались на другом узле. Восстановите их или запустите с тем, что там есть сейчас: {command}",
+    zh: "数据上次在另一个节点上使用。请恢复数据，或使用现有内容启动：{command}",
+  },
   "fix-mount": {
     ru: "смонтируйте диск, верните файлы или запустите без них: {command}",
     zh: "请挂载其磁盘或放回文件，或在无数据时启动：{command}",
-  },
-  "fix-mount-replaced": {
-    ru: "снова смонтируйте прежнюю или примите новую и затем восстановите резервные копии: {command}",
-    zh: "请重新挂载原来的文件系统，或接受新的文件系统，然后恢复备份：{command}",
-  },
-  "fix-mount-unknown": {
-    ru: "запустите агент прямо на Linux-хосте Docker, с доступом к /proc/1, или удалите {label}",
-    zh: "请直接在引擎所在的 Linux 主机上运行代理并允许其访问 /proc/1，或移除 {label}",
   },
   "fix-missing-data": {
     ru: "восстановите их, выберите другую копию из kvorum volume ls или откажитесь от них: {command}",

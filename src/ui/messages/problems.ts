@@ -145,6 +145,11 @@ export const PROBLEM_MESSAGES = {
     ru: "Сбой автомасштабирования",
     zh: "自动扩缩容失败",
   },
+  "volume-replaced": {
+    en: "Volume has other data",
+    ru: "В томе другие данные",
+    zh: "卷中是其他数据",
+  },
   "volume-conflict": {
     en: "Volume has two writers",
     ru: "В том пишут два сервиса",

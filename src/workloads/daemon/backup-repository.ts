@@ -20,7 +20,12 @@ import { Backoff } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
-import { type BackupRepository, findBackup, listExpiredBackups } from "../agent/backup/index.ts";
+import {
+  type BackupRepository,
+  findBackup,
+  listExpiredBackups,
+  type RetentionPeriods,
+} from "../agent/backup/index.ts";
 
 /** A running restic renews its lock every five minutes, so one that lasts this long is abandoned. */
 export const ABANDONED_LOCK_AGE_MS = 420_000;
@@ -57,6 +62,7 @@ export interface RepositorySchedulerOptions
     BackupOptions,
     "dataDir" | "destination" | "getEpoch" | "saveSnapshot" | "serverId"
   > {
+  readonly settings: BackupOptions["settings"] & RetentionPeriods;
   readonly saveSnapshot: () => Promise<AsyncIterable<Uint8Array>>;
   readonly nodeName: string;
   readonly repository: Pick<
@@ -253,9 +259,9 @@ export class RepositoryScheduler {
   }
 
   async #removeExpired(backups: readonly StoredBackup[], signal: AbortSignal): Promise<void> {
-    const { platform, repository, isLeader } = this.#options;
+    const { platform, repository, isLeader, settings } = this.#options;
     const { clock } = platform;
-    const expired = listExpiredBackups(backups, clock.wall());
+    const expired = listExpiredBackups(backups, clock.wall(), settings);
     const ids = expired.slice(0, MAX_EXPIRED_BACKUPS_PER_RUN).map(({ id }) => id);
     if (ids.length === 0 || !isLeader()) return;
     const prunes = clock.now() >= this.#nextPruneAt;

@@ -28,6 +28,7 @@ import { watchCaRotation } from "./ca-rotation.ts";
 import {
   handleControlRequest,
   judgeVolumeRequest,
+  recordVolumeData,
   recordVolumeDirectory,
 } from "./control/index.ts";
 import { ControllerManager } from "./controllers.ts";
@@ -72,9 +73,18 @@ const loadRegistry = () => import("./kubernetes/registry/index.ts");
 /** Answers the questions in a node's report. */
 async function answerReport(
   context: OrchestratorContext,
-  { nodeId, inventory, volumeRequest, volumeDirectory, unhealthyTask, images }: NodeReport,
+  {
+    nodeId,
+    inventory,
+    volumeRequest,
+    volumeDirectory,
+    volumeData,
+    unhealthyTask,
+    images,
+  }: NodeReport,
 ): Promise<NodeReportResult> {
   if (volumeDirectory) await recordVolumeDirectory(context, nodeId, volumeDirectory);
+  if (volumeData) await recordVolumeData(context, nodeId, volumeData);
   const search = images && findUnusedImages(context.view(), images);
   return {
     known: true,

@@ -196,16 +196,17 @@ async function checkTaskRecords(server: ServerProcess, expected: Expected): Prom
   await until("the lock is free", async () => (await readLock())?.Session === undefined);
 }
 
-/** Checks the timed-out run of the job `nightly`, and the mount that `guarded` first saw. */
+/** Checks the timed-out run of the job `nightly`, and the service `guarded`, which declared a mount. */
 async function checkDeclaredRecords(server: ServerProcess, expected: Expected): Promise<void> {
   server.api.token = expected.managementToken;
-  shell("mount -t tmpfs another /mnt");
   await until("the service is scaled", () =>
     cli(PROGRAM, server, "service", "scale", "--detach", "guarded=1"),
   );
   assert.match(await cli(PROGRAM, server, "why", "nightly"), /Recent runs:\s+1 +timed-out/);
-  await until("the task waits for the first file system", async () =>
-    /another file system \(tmpfs another\)/.test(await cli(PROGRAM, server, "why", "guarded")),
+  await until("the task runs", async () =>
+    /^guarded 1\/1$/m.test(
+      await cli(PROGRAM, server, "service", "ls", "--format", "{{.Name}} {{.Replicas}}"),
+    ),
   );
 }
 
@@ -247,7 +248,7 @@ inNamespace(
     it("keeps a volume's stored directory, and ends a stored session with its task", () =>
       withArchive("11-tasks", "data", checkTaskRecords));
 
-    it("keeps a job's timed-out run, and the file system of a declared mount", () =>
+    it("keeps a job's timed-out run, and starts a service that declared a mount", () =>
       withArchive("11-rotated", "data", checkDeclaredRecords, { enable_process_tasks: true }));
 
     it("keeps a token that was set through the API", () =>

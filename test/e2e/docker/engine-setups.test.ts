@@ -125,7 +125,8 @@ it("starts, restarts and removes a service with a port and a volume on Podman", 
   assert.match(await shell("kvorum compose stop; kvorum compose logs"), /\| started/);
   assert.match(await shell("kvorum volume export app_data d.tar; tar -tf d.tar"), /index\.html/);
   const data = `${directory}/d/volumes/app_data/_data`;
-  await shell(`mv ${data} disk; mkdir ${data}; mount --bind disk ${data}; kvorum compose start`);
+  await shell(`mv ${data} disk; mkdir ${data}; mount --bind disk ${data}`);
+  await shell("kvorum volume adopt app_data; kvorum compose start");
   await waitForPage("xxx");
   await shell(`kvorum compose stop; umount ${data}; kvorum compose start`);
   await until("the task waits for its data", async () =>

@@ -27,21 +27,20 @@ END
 chmod +x /tmp${CART_PATH}; trap exit TERM; httpd -f -p 8080 -h /tmp & wait`;
 
 /** Returns a `deploy` section that gives one of the guide's labels a value that suits the test. */
-export function overrideLabel(name: string, value: string): object {
+function overrideLabel(name: string, value: string): object {
   assert.ok(readProjectFile("docs/guides/production.md").includes(` ${name}: `), name);
   return { labels: { [name]: value } };
 }
 
-function buildOverride(dataDisk: string): object {
+function buildOverride(): object {
   const postgres = { pull_policy: "never", environment: POSTGRES_ENV };
   const web = {
     pull_policy: "never",
     command: ["sh", "-c", SERVE],
     deploy: overrideLabel("kvorum.update.compare", "30s"),
   };
-  const deploy = overrideLabel("kvorum.volumes.mounts", dataDisk);
   return {
-    services: { web, db: { ...postgres, command: ["start-postgres"], deploy }, nightly: postgres },
+    services: { web, db: { ...postgres, command: ["start-postgres"] }, nightly: postgres },
   };
 }
 
@@ -51,10 +50,6 @@ function buildOverride(dataDisk: string): object {
  */
 export async function prepareGuideSite(lab: Lab): Promise<RunningProgram> {
   const { directory, outside } = lab;
-  // The engines' directories differ, so each machine also mounts its own at this common path.
-  const dataDisk = join(directory, "docker");
-  for (const { fstab, host } of lab.machines)
-    fstab.push({ source: host.engineRoot, target: dataDisk });
   const pebble = new Pebble(outside.host, directory);
   const busybox = join(directory, "busybox.tar");
   const postgres = await buildPostgresArchive(directory);
@@ -68,7 +63,7 @@ export async function prepareGuideSite(lab: Lab): Promise<RunningProgram> {
     machine.write("restic.password", "example-password");
   }
   const first = lab.machine("node-1");
-  first.write("compose.override.yaml", JSON.stringify(buildOverride(dataDisk)));
+  first.write("compose.override.yaml", JSON.stringify(buildOverride()));
   first.write("slack-url.txt", `http://${outside.host.address}:9000/`);
   first.write(
     ".curlrc",

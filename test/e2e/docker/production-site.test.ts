@@ -13,7 +13,6 @@ import { engineProgram } from "./daemon.ts";
 import {
   CART_PATH,
   missingForGuideSite as MISSING,
-  overrideLabel,
   prepareGuideSite,
   SHOP_IMAGE,
 } from "./guide-site.ts";
@@ -41,7 +40,7 @@ const VISITOR = `
 const WORKER = "date >> /logs/worker.log; date > /cache/thumb; trap exit TERM; sleep 9999 & wait";
 
 /** Puts the database on node-1, beside a worker with a log and a cache directory. */
-function buildStorageFile(directory: string, mountPoint: string): object {
+function buildStorageFile(directory: string): object {
   const deploy = { placement: { constraints: ["node.hostname==node-1"] } };
   const worker = {
     image: SHOP_IMAGE,
@@ -53,8 +52,7 @@ function buildStorageFile(directory: string, mountPoint: string): object {
     profiles: ["jobs"],
     deploy,
   };
-  const db = { deploy: { ...deploy, ...overrideLabel("kvorum.volumes.mounts", mountPoint) } };
-  return { services: { db, worker } };
+  return { services: { db: { deploy }, worker } };
 }
 
 function setGreeting(greeting: string): string {
@@ -151,7 +149,7 @@ describe("the production guide's site, with agents that lack root", { timeout: 1
     receiver = await prepareGuideSite(lab);
     await Promise.all(lab.machines.map(recordContainers));
     mountPoint = `${first.host.engineRoot}/volumes/shop_pg/_data`;
-    first.write("storage.yaml", JSON.stringify(buildStorageFile(lab.directory, mountPoint)));
+    first.write("storage.yaml", JSON.stringify(buildStorageFile(lab.directory)));
     await first.run("export COMPOSE_FILE=compose.yaml:compose.override.yaml:storage.yaml");
     await first.run(`mkdir -p disk other-disk logs ${lab.directory}/cache ${mountPoint}`);
     await mountDisk();
@@ -226,18 +224,19 @@ describe("the production guide's site, with agents that lack root", { timeout: 1
     assert.equal(await findContainer("db"), "");
     assert.equal(await first.run(`ls -A ${mountPoint}`), "");
     await first.run(`mount --bind other-disk ${mountPoint}`);
-    await waitForOutput("kvorum status", /has another file system/);
+    await waitForOutput("kvorum status", /mount the earlier disk/);
     assert.equal(await first.run(`ls -A ${mountPoint}; umount ${mountPoint}`), "");
     await mountDisk();
     await waitFor("the order is back", async () => (await query("select n from orders")) === "42");
   });
 
-  step("has started every task without a helper container", async () => {
+  step("has started no task after a helper container", async () => {
     const started = listStarted(first);
     const isDatabase = (name: string): boolean => name.startsWith("shop_db");
     assert.ok(started.filter(isDatabase).length >= 2, `The log lacks a start: ${started}`);
     for (const name of started.slice(0, started.findIndex(isDatabase)))
       assert.match(name, /^shop_/);
-    assert.deepEqual(listHelpers(), backupHelpers);
+    // One helper reads the data ID of the backed-up database, once that runs.
+    assert.ok(listHelpers().length <= backupHelpers.length + 1, `${listHelpers()}`);
   });
 });

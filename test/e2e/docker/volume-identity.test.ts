@@ -35,7 +35,10 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
       environment: { ...POSTGRES_ENV, PGDATA: `${POSTGRES_DATA}/pgdata` },
       volumes: [`${source}:${POSTGRES_DATA}`, `${site.directory}/logs:/logs`],
       labels: { "kvorum.backup.stop": "true", "kvorum.backup.mounts": POSTGRES_DATA },
-      deploy: { placement: { constraints: ["node.hostname==h2"] } },
+      deploy: {
+        labels: { "kvorum.volumes.mounts": mountPoint },
+        placement: { constraints: ["node.hostname==h2"] },
+      },
     };
     const project = { name: "shop", services: { db }, volumes: { pg: {} } };
     site.write("compose.yaml", JSON.stringify(project));
@@ -49,8 +52,8 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     await site.shell("kvorum compose start");
   }
 
-  async function upgradeAgents(): Promise<void> {
-    for (const host of site.hosts) {
+  async function upgradeAgents(...names: readonly string[]): Promise<void> {
+    for (const host of names.map((name) => site.host(name))) {
       await host.stopAgent();
       host.program = PROGRAM;
       await host.startAgent();
@@ -91,14 +94,18 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
         .host("h2")
         .engine("inspect", "-f", "{{.Id}} {{.State.StartedAt}}", await findContainer());
     const start = await readStart();
-    await upgradeAgents();
-    // The API does not show the records, so look for them in the store.
-    await untilSucceeds("both directories have their mounts recorded", () =>
-      site.shell(
-        `kvorum snapshot save s.snap; test $(zcat s.snap | grep -aoE 'empty:.{8}:/' | wc -l) = 2`,
-      ),
+    await upgradeAgents("h2");
+    await untilSucceeds("the node has recorded the disk", () =>
+      site.shell("grep -r pgdisk h2/k --include disks.json"),
     );
     assert.equal(await readStart(), start);
+    // The backup makes the new agent start the database under the old leader.
+    await site.shell(`kvorum volume backup ${mountPoint}`);
+    await countRows();
+    const restart = await readStart();
+    await upgradeAgents("h1", "h3");
+    assert.match(await deploy(mountPoint), /shop_db is up to date/);
+    assert.equal(await readStart(), restart);
   });
 
   it("starts without a helper after its logs are deleted", async (t) => {
@@ -139,17 +146,16 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     await site.shell(`kvorum volume backup ${mountPoint}`);
   });
 
-  it("starts on a copy in another file system", async (t) => {
+  it("starts on a copy in another file system once that is adopted", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
-    await runWhileStopped("umount pgdisk; mount -t ramfs ramfs pgdisk; cp -rp disk/. pgdisk");
+    await runWhileStopped("umount pgdisk; cp -a disk copy; mount --bind copy pgdisk");
+    await waitForProblem(/mount the earlier disk/);
+    await site.shell(`kvorum volume adopt ${mountPoint}@h2`);
     assert.equal(await countRows(), "100");
   });
 
   it("restores the backup into the empty directory without --force", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
-    await runWhileStopped("umount pgdisk; mount --bind disk pgdisk");
-    await countRows();
-    // The backup makes the node record the disk now.
     await site.shell(`kvorum volume backup ${mountPoint}`);
     await runWhileStopped("umount pgdisk");
     await waitForProblem(REPLACED);
@@ -165,22 +171,15 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     assert.equal(await countTables(), "0");
   });
 
-  it("warns when a disk that is mounted after adopt --empty hides the new files", async (t) => {
+  it("waits if a disk that is mounted after adopt --empty hides the new files", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
-    // The backup makes the node record the root disk now.
-    await site.shell(`kvorum volume backup ${mountPoint}`);
     await runWhileStopped("mount --bind disk pgdisk");
-    assert.equal(await countRows(), "100");
-    const warning = /pgdisk is now on the disk at \S+pgdisk, which lacks/;
-    await until("why warns", async () => warning.test(await site.shell("kvorum why shop_db")));
-    await runWhileStopped("umount pgdisk");
-    await waitForProblem(UNMOUNTED);
-    const output = await site.shell(`kvorum volume adopt --empty ${mountPoint}@h2 2>&1`);
-    assert.match(output, /mounting it later hides everything/);
+    await waitForProblem(/now leads to the disk at \S+pgdisk/);
+    await runOnHost("umount pgdisk");
     assert.equal(await countTables(), "0");
   });
 
-  it("warns at the next backup if a named volume's directory was replaced", async (t) => {
+  it("reports a named volume whose directory was replaced", async (t) => {
     if (missingForSite) return cannotRun(t, missingForSite);
     assert.match(await deploy("pg"), /data stays in \S+pgdisk@h2/);
     const volume = "h2/d/volumes/shop_pg/_data";
@@ -189,6 +188,8 @@ describe("a database whose data is replaced by an empty directory", { timeout: 1
     await site.shell("kvorum volume backup shop_pg");
     await runWhileStopped(`mv ${volume} lost; mkdir ${volume}`);
     assert.equal(await countTables(), "0");
+    const readStatus = (): Promise<string> => site.shell("kvorum status || true");
+    await until("status reports it", async () => /started empty/.test(await readStatus()), 120_000);
     assert.match(await site.shell("kvorum volume backup shop_pg 2>&1"), /may have started empty/);
   });
 });

@@ -231,7 +231,7 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     const clock = new ManualClock();
     const scheduler = new RepositoryScheduler({
       ...{ repository, platform: { ...platform, clock }, datacenter: "dc1", nodeName: "n1" },
-      settings: { intervalMs: 3_600_000, retain: 1 },
+      settings: { intervalMs: 3_600_000, retain: 1, retainDays: 0, retainMonths: 0 },
       failures: new Map(),
       isLeader: () => true,
       getClusterId: () => "unlocked",
@@ -254,7 +254,7 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     const lead = (clusterId: string, intervalMs: number): Promise<void> =>
       new RepositoryScheduler({
         ...{ repository, platform, datacenter: "dc1", nodeName: "n1" },
-        settings: { intervalMs, retain: 1 },
+        settings: { intervalMs, retain: 1, retainDays: 0, retainMonths: 0 },
         failures: new Map(),
         isLeader: () => true,
         getClusterId: () => clusterId,
@@ -294,7 +294,7 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     await new RepositoryScheduler({
       ...{ repository, datacenter: "dc1", nodeName: "n1" },
       platform: createRealPlatform(scope, { log: { level: "error", write } }),
-      settings: { intervalMs: 3_600_000, retain: 1 },
+      settings: { intervalMs: 3_600_000, retain: 1, retainDays: 0, retainMonths: 0 },
       failures,
       isLeader: () => true,
       getClusterId: () => "new",

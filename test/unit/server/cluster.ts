@@ -62,6 +62,8 @@ export function createServerConfig(
       environmentFile: "",
       intervalMs: 0,
       isContinuous: false,
+      retainDays: 14,
+      retainMonths: 12,
       retain: 0,
     },
     engine: {

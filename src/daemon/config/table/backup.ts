@@ -32,4 +32,13 @@ export const BACKUP_SETTINGS = {
     default: 24,
     own: true,
   }),
+  retainDays: uintSetting(
+    "backup.retain_days",
+    "Number of days whose first backup of each volume is kept beside the recent ones. Set it on every server.",
+    { default: 14, own: true },
+  ),
+  retainMonths: uintSetting("backup.retain_months", "The same for months.", {
+    default: 12,
+    own: true,
+  }),
 };

@@ -1,12 +1,14 @@
 import { execFile } from "node:child_process";
-import { opendir, readdir, realpath, stat } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
+import { opendir, readdir, readlink, realpath, stat } from "node:fs/promises";
+import { basename, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { getSystemErrorCode } from "../../util/errors.ts";
 import type { DirectoryState, HostDisks } from "../interfaces.ts";
 
 const UUID_DIRECTORY = "/dev/disk/by-uuid";
 const STAT_TIMEOUT_MS = 5_000;
+/** Ends a loop of symbolic links. */
+const MAX_LINKS = 4;
 
 export const hostDisks: HostDisks = { inspectDirectory, findUuid, readFileSystemId };
 
@@ -22,9 +24,14 @@ async function inspectDirectory(path: string): Promise<DirectoryState> {
   }
 }
 
-/** Resolves the symbolic links in the longest accessible prefix of a path. */
-function resolveLinks(path: string): Promise<string> {
-  return realpath(path).catch(async () => join(await resolveLinks(dirname(path)), basename(path)));
+/** Resolves the symbolic links in the accessible part of a path, even those without a target. */
+async function resolveLinks(path: string, remainingLinks = MAX_LINKS): Promise<string> {
+  const realPath = await realpath(path).catch(() => undefined);
+  if (realPath !== undefined) return realPath;
+  const parent = await resolveLinks(dirname(path), remainingLinks);
+  const file = join(parent, basename(path));
+  const target = remainingLinks > 0 ? await readlink(file).catch(() => undefined) : undefined;
+  return target === undefined ? file : resolveLinks(resolve(parent, target), remainingLinks - 1);
 }
 
 async function findUuid(device: string): Promise<string | undefined> {

@@ -40,8 +40,10 @@ export interface StoredBackup {
   readonly namespaceUid?: string;
   /** Backups replace only older ones of the same series. */
   readonly series: string;
-  /** Identifies a volume's data across moves and restores. See `workloads/agent/archive/data-id.ts`. */
+  /** Identifies a volume's data across moves. See `workloads/agent/archive/data-id.ts`. */
   readonly dataId?: string;
+  /** Set if the volume had data that was not accepted, or if a restore was about to replace it. */
+  readonly origin?: "unaccepted" | "replaced";
   /** The Unix time in milliseconds at which the job began. Later writes may be missing. */
   readonly capturedAt?: number;
   /** Equal for the backups that were saved during one stop of their tasks. */
@@ -53,7 +55,7 @@ export interface StoredBackup {
   readonly copy?: "stopped" | "live";
   /** The volume's restore hook at the time of the backup. */
   readonly restoreHook?: string;
-  /** How many backups of the series to keep, or 0 for all. */
+  /** How many recent backups of the series to keep, or 0 for all. */
   readonly retain: number;
   /** Before restic 0.17, known only for volumes. */
   readonly bytes?: number | undefined;
@@ -98,8 +100,6 @@ export interface BackupGrant {
   readonly notBefore?: number | undefined;
   /** The working tasks that a backup stops, whose images and files the node must have first. */
   readonly arriving?: readonly ArrivingTask[] | undefined;
-  /** The mount points that the volume's services declare. */
-  readonly requiredMounts?: readonly string[] | undefined;
   /** Where a backup's hook must run, or why it cannot. */
   readonly hook?:
     | { readonly taskId: string; readonly container: string }
@@ -128,16 +128,18 @@ export interface BackupRenewal {
 export interface BackupResult extends Pick<BackupOutcome, "backupId">, CodedOutcome {
   /** True if a restore failed so late that the volume may have the backup's data. Not stored. */
   readonly mayHaveCommitted?: boolean;
+  /** The data ID that a backup has read, or that a restore has written. */
+  readonly dataId?: string | undefined;
   /** Set if the restored files are not usable as they are. */
   readonly recovery?: RecoveryPlan | undefined;
 }
 
-export type RecoveryPlan = Pick<VolumeRecovery, "hook" | "error">;
+export type RecoveryPlan = Pick<VolumeRecovery, "hook" | "error" | "dataId">;
 
 /** The leader's instruction for a container that is about to start beside a restored volume. */
 export type RecoveryStep =
   | { readonly kind: "start" | "wait" }
-  | { readonly kind: "hook"; readonly id: string; readonly hook: string };
+  | ({ readonly kind: "hook"; readonly hook: string } & Pick<VolumeRecovery, "id" | "dataId">);
 
 const yields = <T>() => returns<ControlResult<T>>();
 const storedCode = validateListedFields<StoredCode>({ code: stringSchema });
@@ -157,6 +159,7 @@ export const BACKUP_CONTROL_METHODS = {
       kind: oneOf("backup", "restore"),
       backupId: optional(stringSchema),
       replaces: optional(booleanSchema),
+      skipsSave: optional(booleanSchema),
       needsOwnBackup: optional(booleanSchema),
       allowsEarlierNamespace: optional(booleanSchema),
       node: optional(stringSchema),
@@ -194,8 +197,13 @@ export const BACKUP_CONTROL_METHODS = {
         warnings: optional(list(stringSchema)),
         warningCodes: optional(list(storedCode)),
         mayHaveCommitted: optional(booleanSchema),
+        dataId: optional(stringSchema),
         recovery: optional(
-          record<RecoveryPlan>({ hook: optional(stringSchema), error: optional(stringSchema) }),
+          record<RecoveryPlan>({
+            hook: optional(stringSchema),
+            error: optional(stringSchema),
+            dataId: optional(stringSchema),
+          }),
         ),
       }),
     },
@@ -212,10 +220,18 @@ export const BACKUP_CONTROL_METHODS = {
     },
     yields<RecoveryStep>(),
   ),
-  /** Records the result of a restore hook. Does nothing if the recovery has been replaced. */
+  /**
+   * Records the result of a restore hook, or with `hasOtherData`, that the volume lacks the files
+   * that it was meant for. Does nothing if the recovery has been replaced.
+   */
   "Backup.FinishRecovery": defineMethod(
     CONTROL,
-    { ...nodeVolume, id: stringSchema, failure: optional(stringSchema) },
+    {
+      ...nodeVolume,
+      id: stringSchema,
+      failure: optional(stringSchema),
+      hasOtherData: optional(booleanSchema),
+    },
     yields<void>(),
   ),
   /** Accepts a volume's restored files, or with `runsHook`, has its current hook prepare them. */

@@ -1,5 +1,5 @@
 export { createPathPacker, unpackPath } from "./copy.ts";
-export { ensureDataId, replaceDataId } from "./data-id.ts";
+export { ensureDataId, hasDataId, markDataId, removeMarkers, writeDataId } from "./data-id.ts";
 export { InvalidArchiveError } from "./entry.ts";
 export { checkFreeSpace, measureFreeSpace, TreeExtractor } from "./extract.ts";
 export { loadFileCalls } from "./file-calls.ts";

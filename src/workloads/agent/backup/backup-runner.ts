@@ -1,8 +1,6 @@
 import {
   getNextCronTime,
   type JobSupervisor,
-  type Logger,
-  type Platform,
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
@@ -29,8 +27,10 @@ import {
   getVolumeLocalName,
   hasBackupLabels,
   isVolumeHeld,
+  type TaskRow,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
+import { DataIdWatcher, type DataWatcherOptions } from "./data-watcher.ts";
 import { JobLease } from "./job-lease.ts";
 import { backUpVolume, cleanUpRestore, type JobContext, restoreVolume } from "./volume-jobs.ts";
 
@@ -41,12 +41,12 @@ const JOB_RETRY_DELAY_MS = 5_000;
 /** Maximum number of jobs of one kind on a node that wait for their turn. */
 const MAX_QUEUED_JOBS = 1_000;
 
-export interface BackupRunnerOptions extends Omit<JobContext, "queues" | "latestSets"> {
+export interface BackupRunnerOptions
+  extends Omit<JobContext, "queues" | "latestSets">,
+    DataWatcherOptions {
   readonly jobs: JobSupervisor;
   readonly nodeId: string;
   readonly backend: RpcBackend;
-  readonly platform: Pick<Platform, "clock" | "random">;
-  readonly logger: Logger;
   /** Tells the leader which volumes the engine has. */
   readonly refreshInventory: () => Promise<void>;
 }
@@ -59,6 +59,7 @@ export class VolumeBackupRunner {
   readonly #leases = new Map<string, JobLease>();
   /** The Unix time before which a row needs no attention. A changed row is a new object. */
   readonly #idleUntil = new WeakMap<VolumeRow, number>();
+  readonly #watcher: DataIdWatcher;
   #rows: readonly VolumeRow[] = [];
 
   constructor(scope: Scope, options: BackupRunnerOptions) {
@@ -68,6 +69,14 @@ export class VolumeBackupRunner {
       restore: new SerialQueue(MAX_QUEUED_JOBS),
     };
     this.#options = { ...options, queues, latestSets: new Map() };
+    this.#watcher = new DataIdWatcher(options);
+    scope.spawn("data identification", async (signal) => {
+      const job = options.jobs.add({ name: "volume data identification", signal });
+      while (!signal.aborted) {
+        await job.run(() => this.#watcher.readNext(signal)).catch(crashOnBug);
+        await sleepUnlessAborted(options.platform.clock, SCHEDULE_CHECK_INTERVAL_MS, signal);
+      }
+    });
     scope.spawn("backup schedule", async (signal) => {
       const job = options.jobs.add({ name: "volume backup schedule", signal });
       while (!signal.aborted) {
@@ -81,15 +90,18 @@ export class VolumeBackupRunner {
 
   /** Takes the volumes of the node's latest assignments. */
   update(volumes: readonly VolumeRow[]): void {
-    this.#rows = volumes.filter(
-      (row) =>
-        row.binding?.nodeId === this.#options.nodeId &&
-        (row.backup?.job !== undefined || hasBackupLabels(row)),
-    );
+    const own = volumes.filter(({ binding }) => binding?.nodeId === this.#options.nodeId);
+    this.#rows = own.filter((row) => row.backup?.job !== undefined || hasBackupLabels(row));
+    this.#watcher.update(own);
     const { latestSets } = this.#options;
     const ids = new Set(this.#rows.map(({ id }) => id));
     for (const id of latestSets.keys()) if (!ids.has(id)) latestSets.delete(id);
     this.#check();
+  }
+
+  /** Has the data of a starting task's backed-up volumes identified. */
+  noteStart(task: TaskRow): void {
+    this.#watcher.noteStart(task);
   }
 
   #check(): void {
@@ -103,7 +115,7 @@ export class VolumeBackupRunner {
           running.abort(new KvorumError("conflict", `the volume is held for ${row.hold?.reason}`));
         continue;
       }
-      if (now < (this.#idleUntil.get(row) ?? 0)) continue;
+      if (now < (this.#idleUntil.get(row) ?? 0) || this.#watcher.isReading(row.id)) continue;
       // The leader decides whether a job has expired, because the clocks may differ.
       const job = row.backup?.job?.nodeId === nodeId ? row.backup.job : undefined;
       const startAt = job === undefined ? getStartTime(row) : now;

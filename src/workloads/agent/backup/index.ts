@@ -2,4 +2,4 @@ export { VolumeBackupRunner } from "./backup-runner.ts";
 export { HOOK_TIMEOUT_MS } from "./limits.ts";
 export { RecoveryGate, type RecoveryGateOptions } from "./recovery-gate.ts";
 export { type BackupRepository, findBackup, openRepository } from "./repository.ts";
-export { listExpiredBackups } from "./retention.ts";
+export { listExpiredBackups, type RetentionPeriods } from "./retention.ts";

@@ -241,6 +241,7 @@ function decodeSnapshot(snapshot: JsonValue): StoredBackup | undefined {
   // The summary counts the archive, which has headers even for an empty volume.
   const bytes = tagged === 0 ? 0 : (asJsonObject(summary)["total_bytes_processed"] ?? tagged);
   const copy = read("copy");
+  const origin = read("origin");
   return {
     id: String(id),
     time: parseJsonTime(String(time)),
@@ -254,6 +255,7 @@ function decodeSnapshot(snapshot: JsonValue): StoredBackup | undefined {
     ...(fields.has("namespaceUid") && { namespaceUid: read("namespaceUid") }),
     series: read("series"),
     ...(fields.has("dataId") && { dataId: read("dataId") }),
+    ...((origin === "unaccepted" || origin === "replaced") && { origin }),
     ...(Number(read("capturedAt")) > 0 && { capturedAt: Number(read("capturedAt")) }),
     ...(fields.has("set") && { set: read("set") }),
     ...((copy === "stopped" || copy === "live") && { copy }),

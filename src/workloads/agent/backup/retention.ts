@@ -1,28 +1,14 @@
+import { formatGoJsonTime } from "../../../lib/platform/index.ts";
 import { groupBy } from "../../../lib/util/collections/maps.ts";
 import type { StoredBackup } from "../../../model/workload/index.ts";
 
 /** A backup that is dated further ahead than this came from a wrong clock. */
 const MAX_CLOCK_SKEW_MS = 600_000;
 
-/**
- * Returns the series for a volume's next backup. The leader proposes one, but cannot see that the
- * volume has started over. That series belongs to the first data ID in it, and any other data gets
- * a series of its own. `stored` is ordered from oldest to newest.
- */
-export function chooseSeries(
-  stored: readonly StoredBackup[],
-  proposed: Pick<StoredBackup, "volumeId" | "clusterId" | "series" | "dataId">,
-): string {
-  const { volumeId, clusterId, series, dataId } = proposed;
-  const own = stored.filter((backup) => backup.volumeId === volumeId);
-  const separate = `${series}.${dataId ?? clusterId}`;
-  if (own.some((backup) => backup.series === separate)) return separate;
-  const members = own.filter((backup) => backup.series === series);
-  const identified = members.find((backup) => backup.dataId !== undefined);
-  if (identified !== undefined) return identified.dataId === dataId ? series : separate;
-  // Backups of 0.3.1 have no data ID. They must keep expiring in the cluster that saved them.
-  const newest = members.at(-1);
-  return newest === undefined || newest.clusterId === clusterId ? series : separate;
+/** For how many days and months that have backups a volume keeps one beside its recent backups. */
+export interface RetentionPeriods {
+  readonly retainDays: number;
+  readonly retainMonths: number;
 }
 
 /**
@@ -30,15 +16,45 @@ export function chooseSeries(
  * oldest to newest. Only a new backup can expire an old one, so a series that has ended, or whose
  * backups fail, keeps what it has.
  */
-export function listExpiredBackups(backups: readonly StoredBackup[], now: number): StoredBackup[] {
+export function listExpiredBackups(
+  backups: readonly StoredBackup[],
+  now: number,
+  periods: RetentionPeriods,
+): StoredBackup[] {
   // A backup from a clock that ran ahead must not push out those that were saved after it.
   const past = backups.filter(({ time }) => time < now + MAX_CLOCK_SKEW_MS);
-  const bySeries = groupBy(past, getSeriesKey);
-  const matching = findLastMatchingBackups(past);
-  return [...bySeries.values()].flatMap((series) => {
+  const allSeries = [...groupBy(past, getSeriesKey).values()];
+  const older = allSeries.flatMap((series) => listOlderBackups(series, periods));
+  const kept = new Set([...older, ...findLastMatchingBackups(past)]);
+  const keptSets = new Set(older.flatMap(({ set }) => set ?? []));
+  return allSeries.flatMap((series) => {
     const retain = series.at(-1)?.retain ?? 0;
-    return retain > 0 ? series.slice(0, -retain).filter((backup) => !matching.has(backup)) : [];
+    const excess = retain > 0 ? series.slice(0, -retain) : [];
+    return excess.filter((backup) => !kept.has(backup) && !keptSets.has(backup.set ?? ""));
   });
+}
+
+/**
+ * Returns the last backup of each data ID, and the first of each recent day and month in UTC. The
+ * last of a day could have the damage that happened on that day.
+ */
+function listOlderBackups(
+  series: readonly StoredBackup[],
+  { retainDays, retainMonths }: RetentionPeriods,
+): readonly StoredBackup[] {
+  const backups = series.filter(({ kind }) => kind === "volume");
+  const listFirst = (count: number, format: "yyyy-mm" | "yyyy-mm-dd"): StoredBackup[] => {
+    const byPeriod = groupBy(backups, ({ time }) => formatGoJsonTime(time).slice(0, format.length));
+    const recent = [...byPeriod.values()].reverse().slice(0, count);
+    return recent.flatMap((period) => period.slice(0, 1));
+  };
+  const identified = backups.filter(({ dataId }) => dataId !== undefined);
+  const lastOfData = new Map(identified.map((backup) => [backup.dataId, backup]));
+  return [
+    ...listFirst(retainDays, "yyyy-mm-dd"),
+    ...listFirst(retainMonths, "yyyy-mm"),
+    ...lastOfData.values(),
+  ];
 }
 
 /**

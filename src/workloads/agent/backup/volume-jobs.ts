@@ -1,8 +1,8 @@
 import { formatGoJsonTime } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
 import type { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
 import { formatMebibytes } from "../../../lib/util/byte-size.ts";
-import { KvorumError } from "../../../lib/util/errors.ts";
-import { quoteShellWord } from "../../../lib/util/shell.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
   ExplainedError,
   type Explanation,
@@ -19,11 +19,13 @@ import {
   type BackupJob,
   type BackupResult,
   buildEngineVolumeLabels,
+  explainReplacedData,
   formatVolumeReference,
   getVolumeDisplayName,
   getVolumeLocalName,
   getVolumeNamespaceUid,
   getVolumeTenant,
+  listDefaultBackups,
   listVolumeBackups,
   parseBackupPolicy,
   type StoredBackup,
@@ -39,8 +41,8 @@ import {
 } from "./backup-sets.ts";
 import type { JobLease } from "./job-lease.ts";
 import { listClusterWarnings, omitOtherClusters } from "./other-clusters.ts";
-import { type BackupRepository, findBackup } from "./repository.ts";
-import { chooseSeries } from "./retention.ts";
+import { type BackupDescription, type BackupRepository, findBackup } from "./repository.ts";
+import type { ArchiveProducer } from "./restic.ts";
 
 /** Holds the ID of the restore that created an engine volume. */
 const LABEL_RESTORE = "io.kvorum.volume.restore";
@@ -66,12 +68,8 @@ export interface JobContext {
     | "stageArchive"
     | "run"
   >;
-  /** Returns an error if a volume's disk, or one of the declared mounts, is missing. */
-  findMissingData(
-    volume: VolumeRow,
-    signal: AbortSignal,
-    requiredMounts?: readonly string[],
-  ): Promise<ExplainedError | undefined>;
+  /** Returns an error if a volume's disk is missing or different. */
+  findMissingData(volume: VolumeRow, signal: AbortSignal): Promise<ExplainedError | undefined>;
   /** Gets the images and files with which a task can start again. Rejects if that fails. */
   readonly prefetch: (arriving: ArrivingTask, signal: AbortSignal) => Promise<void>;
   /** Runs a shell command in a task's container, and returns why it failed, if it did. */
@@ -95,18 +93,15 @@ export async function backUpVolume(
   grant: BackupGrant,
   lease: JobLease,
 ): Promise<BackupResult> {
-  const { volume, job, hook, clusterId, recoveryEpoch, series, arriving = [] } = grant;
+  const { volume, hook, clusterId, arriving = [] } = grant;
   const { repository, volumes } = context;
   const { signal } = lease;
   const localName = getVolumeLocalName(volume);
   const policy = parseBackupPolicy(volume);
-  // A missing mount also hides the volume, and is the cause to report.
-  if (grant.requiredMounts?.length) await requireData(context, grant, signal);
   if ((await volumes.getLabels(localName)) === undefined)
     throw new ExplainedError("not-found", explain("backup-no-data", { node: context.nodeName }));
   await requireData(context, grant, signal);
   if (hook !== undefined && "error" in hook) throw new KvorumError("conflict", hook.error);
-  const earlyWarnings = hook ? await checkBeforeHook(context, volume, lease) : [];
   // The hook runs outside the queue, so that a slow one delays no other volume.
   const failure = hook && (await context.runHook(hook, policy.hook ?? "", signal));
   if (failure !== undefined) throw new KvorumError("unavailable", `the hook failed: ${failure}`);
@@ -119,26 +114,17 @@ export async function backUpVolume(
     // The disk may have been unmounted while the job waited.
     await requireData(context, grant, signal);
     await volumes.prepare();
-    const { dataId, totalBytes } = await identifyData(context, localName, lease);
-    const emptyWarnings = totalBytes === 0 ? checkEmptyBackup(stored, volume) : earlyWarnings;
-    const dataWarnings =
-      emptyWarnings.length > 0 ? emptyWarnings : listReplacementWarnings(stored, volume, dataId);
-    const proposed = { volumeId: volume.id, clusterId, series, ...(dataId && { dataId }) };
+    const found = await identifyData(context, localName, lease);
+    const { dataId } = found;
+    const accepted = volume.backup?.data?.id ?? dataId;
+    const isAccepted = dataId === undefined || dataId === accepted;
     for (const task of arriving) await context.prefetch(task, signal);
     const set = policy.stopsTasks ? await stopForBackup(context, volume, lease) : undefined;
     const description = {
-      ...proposed,
-      kind: "volume" as const,
-      name: getVolumeDisplayName(volume),
-      node: context.nodeName,
-      tenant: getVolumeTenant(volume),
-      namespaceUid: getVolumeNamespaceUid(volume) ?? "",
-      retain: policy.retain ?? context.retain,
-      series: chooseSeries(stored, proposed),
-      ...(recoveryEpoch && { recoveryEpoch }),
+      ...describeBackup(context, grant, found),
+      // A series of its own keeps other data from expiring the accepted backups.
+      ...(!isAccepted && { origin: "unaccepted" as const, series: `${grant.series}.${dataId}` }),
       ...(set && { set }),
-      ...(job.begunAt !== undefined && { capturedAt: job.begunAt }),
-      ...(totalBytes !== undefined && { bytes: totalBytes }),
       copy: policy.stopsTasks ? ("stopped" as const) : ("live" as const),
       ...(policy.restoreHook && { restoreHook: policy.restoreHook }),
     };
@@ -156,13 +142,13 @@ export async function backUpVolume(
       },
       signal,
     );
-    warnings = [...dataWarnings, ...warnings];
+    if (!isAccepted) warnings = [explainReplacedData(volume), ...warnings];
     const hasCluster = stored.some((one) => one.kind === "cluster" && one.clusterId === clusterId);
     const advice = repository.isDirectory
       ? "backup-snapshot-directory"
       : "backup-snapshot-interval";
     const warning = joinExplanations([explain("backup-no-snapshot"), explain(advice)]);
-    return { backupId, ...encodeWarnings(hasCluster ? warnings : [warning, ...warnings]) };
+    return { backupId, dataId, ...encodeWarnings(hasCluster ? warnings : [warning, ...warnings]) };
   });
 }
 
@@ -172,20 +158,14 @@ export async function backUpVolume(
  */
 export function restoreVolume(
   context: JobContext,
-  { volume, job, clusterId, recoveryEpoch, notBefore = 0, requiredMounts }: BackupGrant,
+  grant: BackupGrant,
   lease: JobLease,
 ): Promise<BackupResult> {
+  const { volume, job, clusterId, recoveryEpoch, notBefore = 0 } = grant;
   const { repository, volumes } = context;
   const { signal } = lease;
   const localName = getVolumeLocalName(volume);
   const checkExists = async (): Promise<boolean> => {
-    // The tasks would wait on another disk, so the hook would run only once the first one returns,
-    // and replace its newer data.
-    const problem = requiredMounts?.length
-      ? await context.findMissingData(volume, signal, requiredMounts)
-      : undefined;
-    if (findPart(problem?.explanation, "mount-missing", "mount-replaced", "mount-unknown"))
-      throw problem;
     const exists = (await volumes.getLabels(localName)) !== undefined;
     const missing = exists ? await context.findMissingData(volume, signal) : undefined;
     // Files in the mount point of a missing disk may be data that an operator has moved there.
@@ -206,17 +186,11 @@ export function restoreVolume(
     const all = await lease.watchQuery(repository.list(signal, { onIncomplete }));
     const cluster = { clusterId, recoveryEpoch };
     // Prefer this cluster's backups for missing data. A forced restore may be a migration.
-    const stored = hasData || job.backupId ? all : omitOtherClusters(all, cluster);
-    const { backup: newest, alternatives } = chooseBackup(stored, volume, job.backupId);
+    const known = hasData || job.backupId ? all : omitOtherClusters(all, cluster);
+    const stored = listDefaultBackups(known, volume);
+    const newest = chooseBackup(known, volume, job.backupId);
     const { companions = [] } = await lease.renew({ listsCompanions: true });
     const backup = job.backupId ? newest : chooseMatchingBackup(stored, newest, companions);
-    // The newest backup has the data that a volume has lost. But a user who replaces existing data,
-    // or takes another volume's, may well want the data from before it started over.
-    if (alternatives.length > 0 && (hasData || backup.volumeId !== volume.id))
-      throw new KvorumError(
-        "conflict",
-        `the volume may have started over, or others had its name; choose with --backup: ${describeBackups([backup, ...alternatives])}`,
-      );
     const origin = `${backup.node}, ${formatGoJsonTime(backup.time)}`;
     if (job.needsOwnBackup === true && backup.volumeId !== volume.id)
       throw new KvorumError(
@@ -233,7 +207,8 @@ export function restoreVolume(
     if (exists) await checkRoom(context, localName, backup, signal);
     // Hold first, because waiting tasks start as soon as the engine has the volume.
     await stopUsers(context, localName, lease);
-    if (!(await checkExists())) {
+    const isReplacing = await checkExists();
+    if (!isReplacing) {
       // A directory is never deleted, so a failure leaves an empty one.
       if (isDirectory) await lease.renew({ marksUnusable: true });
       const labels = { ...buildEngineVolumeLabels(volume), [LABEL_RESTORE]: job.id };
@@ -245,22 +220,31 @@ export function restoreVolume(
     const recovery = planRecovery(backup, volume, staged.isConsistent);
     const isOldDump = hasUnknownConsistency(backup) && volume.spec.Labels[BACKUP_LABELS.hook];
     const isDoubtful = isOldDump && !recovery;
+    const saves = isReplacing && job.skipsSave !== true;
+    const savedId = saves ? await saveReplacedFiles(context, grant, lease) : undefined;
     await lease.beginCommit((recovery ?? volume.backup?.recovery) !== undefined);
-    await volumes.run(localName, { kind: "commit", id: job.id }, signal);
+    await volumes.run(
+      localName,
+      { kind: "commit", id: job.id, marks: recovery !== undefined },
+      signal,
+    );
     const warnings = [
       ...(isDoubtful ? [quote(`Check the data, because ${UNKNOWN_CONSISTENCY}.`)] : []),
-      ...(job.backupId ? [] : listClusterWarnings(all, backup, cluster).map(quote)),
+      ...(job.backupId
+        ? []
+        : listClusterWarnings(listDefaultBackups(all, volume), backup, cluster).map(quote)),
       ...(job.backupId ? [] : listSuccessorWarnings(stored, volume, notBefore)),
+      ...(job.backupId ? [] : listUnacceptedWarnings(known, backup)),
       ...listSetWarnings(stored, { backup, newest }, companions).map(quote),
+      ...(savedId ? [explain("backup-of-replaced", { text: savedId.slice(0, 8) })] : []),
       ...staged.warnings.map(quote),
     ];
     const finish = (...first: Explanation[]): BackupResult => ({
       backupId: backup.id,
-      ...(recovery && { recovery }),
+      dataId: staged.dataId,
+      ...(recovery && { recovery: { ...recovery, dataId: job.id } }),
       ...encodeWarnings([...first, ...warnings]),
     });
-    if (alternatives.length > 0)
-      return finish(explain("backup-started-over", { text: describeBackups(alternatives) }));
     if (job.backupId !== undefined) {
       if (backup.volumeId !== volume.id && backup.name !== getVolumeDisplayName(volume))
         return finish(quote(`This backup is of another volume, ${backup.name} (${origin}).`));
@@ -299,50 +283,78 @@ export async function cleanUpRestore(
 
 async function requireData(
   context: JobContext,
-  { volume, requiredMounts }: BackupGrant,
+  { volume }: BackupGrant,
   signal: AbortSignal,
 ): Promise<void> {
-  const error = await context.findMissingData(volume, signal, requiredMounts);
+  const error = await context.findMissingData(volume, signal);
   if (error !== undefined) throw error;
 }
 
-/** Applies `checkEmptyBackup` before a hook writes to the volume, which would then not be empty. */
-async function checkBeforeHook(
+function describeBackup(
   context: JobContext,
-  volume: VolumeRow,
+  { volume, job, clusterId, recoveryEpoch, series }: BackupGrant,
+  { dataId, totalBytes }: WorkerProgress,
+): BackupDescription {
+  return {
+    kind: "volume",
+    volumeId: volume.id,
+    clusterId,
+    series,
+    name: getVolumeDisplayName(volume),
+    node: context.nodeName,
+    tenant: getVolumeTenant(volume),
+    namespaceUid: getVolumeNamespaceUid(volume) ?? "",
+    retain: parseBackupPolicy(volume).retain ?? context.retain,
+    ...(dataId && { dataId }),
+    ...(recoveryEpoch && { recoveryEpoch }),
+    ...(job.begunAt !== undefined && { capturedAt: job.begunAt }),
+    ...(totalBytes !== undefined && { bytes: totalBytes }),
+  };
+}
+
+/** Saves the files that a restore is about to replace. Returns `undefined` if there are none. */
+async function saveReplacedFiles(
+  context: JobContext,
+  grant: BackupGrant,
   lease: JobLease,
-): Promise<Explanation[]> {
-  await context.volumes.prepare();
-  const { totalBytes } = await identifyData(context, getVolumeLocalName(volume), lease);
-  if (totalBytes !== 0) return [];
-  return checkEmptyBackup(await lease.watchQuery(context.repository.list(lease.signal)), volume);
+): Promise<string | undefined> {
+  const { repository, volumes } = context;
+  const { signal } = lease;
+  const localName = getVolumeLocalName(grant.volume);
+  try {
+    const found = await identifyData(context, localName, lease);
+    if (found.totalBytes === 0) return undefined;
+    // It records no restore hook, which would replace these files with an older dump.
+    const description = {
+      ...describeBackup(context, grant, found),
+      origin: "replaced" as const,
+      series: `${grant.series}.replaced`,
+      copy: "stopped" as const,
+    };
+    const produce: ArchiveProducer = async (consume) => {
+      await volumes.readArchive(localName, (tar) => consume(lease.watchTransfer(tar)), signal);
+    };
+    return await repository.save(description, produce, signal);
+  } catch (cause) {
+    crashOnBug(cause);
+    const failure = `cannot save the files that it would replace (${getErrorMessage(cause)})`;
+    throw new KvorumError("unavailable", `${failure}; to discard them, add --no-save`, { cause });
+  }
 }
 
-/** Warns if the volume's directory is new since its backups, as after a disk was replaced. */
-function listReplacementWarnings(
+/** Names a newer backup that a restore has passed over, because its data was not accepted. */
+function listUnacceptedWarnings(
   stored: readonly StoredBackup[],
-  volume: VolumeRow,
-  dataId: string | undefined,
-): Explanation[] {
-  const own = stored.filter(({ volumeId }) => volumeId === volume.id);
-  const last = own.at(-1);
-  if (dataId === undefined || last?.dataId === undefined || !last.bytes) return [];
-  if (own.some((backup) => backup.dataId === dataId)) return [];
-  const change = `the volume's data was replaced since backup ${describeBackups([last])}`;
-  return [quote(`${change}, so it may have started empty; that backup is kept`)];
-}
-
-/** Throws if an empty volume's last backup has data, or warns if the volume has started over. */
-function checkEmptyBackup(stored: readonly StoredBackup[], volume: VolumeRow): Explanation[] {
-  const name = getVolumeDisplayName(volume);
-  const subject = { volumeId: volume.id, name, tenant: getVolumeTenant(volume) };
-  const related = listVolumeBackups(stored, subject);
-  const last = related.findLast(({ volumeId }) => volumeId === volume.id) ?? related.at(-1);
-  if (!last?.bytes) return [];
-  const problem = `the volume is empty, but backup ${describeBackups([last])} has data`;
-  if (volume.backup?.savedAt === undefined) return [quote(problem)];
-  const command = `kvorum volume adopt --node ${volume.binding?.hostname} ${quoteShellWord(name)}`;
-  throw new KvorumError("conflict", `${problem}; restore it, or to accept that, run: ${command}`);
+  chosen: StoredBackup,
+): readonly Explanation[] {
+  const newer = stored.findLast(
+    ({ volumeId, origin, dataId, time }) =>
+      volumeId === chosen.volumeId &&
+      origin === "unaccepted" &&
+      dataId !== chosen.dataId &&
+      time > chosen.time,
+  );
+  return newer ? [explain("backup-other-data", { text: describeBackups([newer]) })] : [];
 }
 
 /** Rejects unless a backup fits beside the volume's current contents. */
@@ -368,7 +380,9 @@ async function identifyData(
   { jobId, signal }: JobLease,
 ): Promise<WorkerProgress> {
   let result: WorkerProgress = {};
-  await volumes.run(localName, { kind: "identify", newId: jobId }, signal, (progress) => {
+  // A restore gives the ID of its job to the new files, so the old ones need another.
+  const job = { kind: "identify", newId: `found-${jobId}`, measures: true } as const;
+  await volumes.run(localName, job, signal, (progress) => {
     result = { ...result, ...progress };
   });
   return result;
@@ -395,31 +409,31 @@ function isFromOtherNamespace(backup: StoredBackup, volume: VolumeRow, notBefore
   return backup.namespaceUid !== getVolumeNamespaceUid(volume);
 }
 
-/**
- * Returns the backup with an ID, or else the volume's newest. The alternatives are the newest
- * backups of its other series, the latest first.
- */
+/** Returns the backup with an ID, or else the newest of the volume's accepted data. */
 function chooseBackup(
   stored: readonly StoredBackup[],
   volume: VolumeRow,
   id: string | undefined,
-): { readonly backup: StoredBackup; readonly alternatives: readonly StoredBackup[] } {
+): StoredBackup {
   const tenant = getVolumeTenant(volume);
   // Access to a claim gives access only to the backups of its namespace.
   const allowed = stored.filter(
     (backup) => backup.kind === "volume" && (tenant === "" || backup.tenant === tenant),
   );
-  if (id !== undefined) return { backup: findBackup(allowed, id), alternatives: [] };
+  if (id !== undefined) return findBackup(allowed, id);
   const name = getVolumeDisplayName(volume);
   const related = listVolumeBackups(allowed, { volumeId: volume.id, name, tenant });
-  const own = related.filter(({ volumeId }) => volumeId === volume.id);
-  const candidates = own.length > 0 ? own : related;
-  const newest = candidates.at(-1);
-  if (newest === undefined) throw new ExplainedError("not-found", explain("backup-absent"));
-  const newestOfSeries = new Map(candidates.map((backup) => [backup.series, backup]));
-  newestOfSeries.delete(newest.series);
-  const alternatives = [...newestOfSeries.values()].sort((a, b) => b.time - a.time);
-  return { backup: newest, alternatives };
+  if (related.length === 0) throw new ExplainedError("not-found", explain("backup-absent"));
+  const defaults = listDefaultBackups(related, volume);
+  const byVolume = new Map(defaults.map((backup) => [backup.volumeId, backup]));
+  const newest = byVolume.get(volume.id) ?? (byVolume.size === 1 ? defaults.at(-1) : undefined);
+  if (newest !== undefined) return newest;
+  const [problem, choices] =
+    byVolume.size === 0
+      ? ["no backup has data that the volume had accepted", related]
+      : ["several volumes had its name", [...byVolume.values()]];
+  const listed = describeBackups(choices.toSorted((a, b) => b.time - a.time));
+  throw new KvorumError("conflict", `${problem}; choose with --backup: ${listed}`);
 }
 
 /** Returns the newest backup of a volume of the same name whose backups ended before this one. */

@@ -31,7 +31,7 @@ import { ClientGate } from "./client-gate.ts";
 import { findContainerSpec, selectContainerAttempt } from "./container-attempts.ts";
 import { NO_ENGINE, NodeDescriber, PROCESSES_OFF } from "./description.ts";
 import { DiskPressureMonitor } from "./disk-pressure.ts";
-import { VolumeDiskChecker } from "./docker/data/disk-check.ts";
+import { DiskChecker } from "./docker/data/disk-check.ts";
 import { DockerTaskDriver, type DockerTaskDriverOptions } from "./docker/driver.ts";
 import { EngineMonitor, type EngineMonitorOptions } from "./docker/monitor.ts";
 import { getDockerContainerName } from "./docker/names.ts";
@@ -51,9 +51,8 @@ import type {
   TaskDriver,
   TaskRegistrar,
 } from "./interfaces.ts";
+import { DiskRecordStore } from "./mounts/disk-records.ts";
 import { HostMountReader } from "./mounts/host-mounts.ts";
-import { MountRecordStore } from "./mounts/mount-records.ts";
-import { RequiredMountChecker } from "./mounts/required-mounts.ts";
 import { TaskOutcomeLog } from "./outcomes.ts";
 import { ProcessDriver, type ProcessDriverOptions } from "./process/driver.ts";
 import { RemovalTracker } from "./removal-tracker.ts";
@@ -144,11 +143,7 @@ export interface TaskRunner {
   setKubeletPort(port: number): void;
   /** Gets the images and files of a task that is about to start here. Rejects if that fails. */
   prefetch(arriving: ArrivingTask, signal: AbortSignal): Promise<void>;
-  readonly findMissingData: (
-    row: VolumeRow,
-    signal: AbortSignal,
-    requiredMounts?: readonly string[],
-  ) => Promise<TaskError | undefined>;
+  readonly findMissingData: (row: VolumeRow, signal: AbortSignal) => Promise<TaskError | undefined>;
   /** Reports the node's inventory again. */
   refreshInventory(): Promise<void>;
   /** Runs `remove`, which deletes a volume, while the volume is not protected from deletion. */
@@ -186,14 +181,12 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
   const engineError = options.engine === undefined ? NO_ENGINE : validateDockerHost(options.engine);
   if (options.engine !== undefined && engineError !== undefined)
     logger.warn("Cannot run containers", { reason: engineError });
-  const host = new HostMountReader(platform);
   const docker =
     options.engine === undefined || engineError !== undefined
       ? undefined
-      : connectEngine(scope, options.engine, host, options);
+      : connectEngine(scope, options.engine, options);
   const { engine, monitor, orphanCleaner, pulledImages, inventory, keeper } = docker ?? {};
   const node = (): Promise<NodeDescription> => description.current();
-  const requiredMounts = createMountChecker(options, { host, engine, node });
   const taskFiles = createTaskFileStore(options, monitor);
   const removals = new RemovalTracker(clock);
   const clients = new ClientGate(clock);
@@ -201,7 +194,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     docker &&
     new DockerTaskDriver(scope, {
       ...docker,
-      ...{ nodeId, clock, logger, deliveries, removals, requiredMounts },
+      ...{ nodeId, clock, logger, deliveries, removals },
       beforeStart: options.beforeStart,
       clients,
       files: taskFiles,
@@ -216,7 +209,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
         (await port.report({ nodeId, statuses: [], unhealthyTask })).verdict ?? "replace",
     });
   const processDirectory = `${options.directory}/processes`;
-  const shared = { taskFiles, node, requiredMounts };
+  const shared = { taskFiles, node };
   const processOptions = options.processes && { ...platform, ...options.processes, ...shared };
   const processes =
     processOptions && new ProcessDriver({ ...processOptions, logger, directory: processDirectory });
@@ -252,7 +245,6 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     reporter,
     removals,
     diskCheck: docker?.diskCheck,
-    requiredMounts,
     inventory,
     deliveries,
     checkMayRun,
@@ -281,7 +273,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     measured: { engine, list: () => listTasksToSample(tasks, processDirectory) },
     ...exposeToKubelet(tasks, description, getDriver),
     prefetch,
-    ...exposeVolumes(docker, requiredMounts),
+    ...exposeVolumes(docker),
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
     serveStream(request, stream) {
       const find = (): TargetContainer => findContainer(tasks, request.taskId, request.container);
@@ -316,22 +308,6 @@ async function collectMissingCapabilities(
   let missing: MissingCapabilities = {};
   for (const source of sources) missing = { ...missing, ...(await source.missingCapabilities?.()) };
   return missing;
-}
-
-function createMountChecker(
-  { platform, directory, logger }: TaskRunnerOptions,
-  deps: {
-    readonly host: HostMountReader;
-    readonly engine: DockerClient | undefined;
-    readonly node: () => Promise<NodeDescription>;
-  },
-): RequiredMountChecker {
-  return new RequiredMountChecker({
-    host: deps.host,
-    records: new MountRecordStore(platform.files, `${directory}/mounts.json`, logger),
-    hasLocalEngine: deps.engine?.address.socketPath !== undefined,
-    getHostname: async () => (await deps.node()).Hostname,
-  });
 }
 
 function noteContainerExit(tasks: TaskManager, taskId: string): void {
@@ -420,11 +396,10 @@ function createTaskFileStore(
 function connectEngine(
   scope: Scope,
   address: string,
-  host: HostMountReader,
   options: TaskRunnerOptions,
 ): Pick<DockerTaskDriverOptions, "engine" | "monitor" | "orphanCleaner"> & {
   readonly inventory: VolumeInventoryReporter;
-  readonly diskCheck: VolumeDiskChecker;
+  readonly diskCheck: DiskChecker;
   readonly keeper: VolumeKeeper;
   readonly pulledImages: PulledImageStore;
 } {
@@ -459,7 +434,14 @@ function connectEngine(
       keeper,
       monitor,
     }),
-    diskCheck: new VolumeDiskChecker(scope, { ...deps, host, port, monitor }),
+    diskCheck: new DiskChecker(scope, {
+      ...deps,
+      port,
+      monitor,
+      hostname: options.node.name,
+      host: new HostMountReader(platform),
+      records: new DiskRecordStore(files, directory, logger),
+    }),
     pulledImages: new PulledImageStore({ ...deps, directory, findUnused }),
   };
 }
@@ -567,11 +549,9 @@ function unavailableDriver(capability: "containers" | "processes", reason: strin
 /** Returns the operations that backups and transfers need. */
 function exposeVolumes(
   docker: ReturnType<typeof connectEngine> | undefined,
-  requiredMounts: RequiredMountChecker,
 ): Pick<TaskRunner, "findMissingData" | "refreshInventory" | "whileVolumeReleased"> {
   return {
-    findMissingData: async (row, signal, points = []) =>
-      (await requiredMounts.findProblem(points)) ?? docker?.diskCheck.findMissingData(row, signal),
+    findMissingData: async (row, signal) => docker?.diskCheck.findMissingData(row, signal),
     refreshInventory: async () => docker?.inventory.refresh(),
     whileVolumeReleased: (name, remove) => docker?.keeper.whileReleased(name, remove) ?? remove(),
   };

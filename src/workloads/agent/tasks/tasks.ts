@@ -18,7 +18,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import { TaskController, type TaskControllerOptions } from "./controller.ts";
-import type { VolumeDiskChecker } from "./docker/data/disk-check.ts";
+import type { DiskChecker } from "./docker/data/disk-check.ts";
 import type { VolumeInventoryReporter } from "./docker/volume-inventory.ts";
 import { isTransient } from "./errors.ts";
 import type { HostShutdownTracker } from "./host-shutdown.ts";
@@ -29,7 +29,6 @@ import type {
   TaskLifecycle,
 } from "./interfaces.ts";
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
-import type { RequiredMountChecker } from "./mounts/required-mounts.ts";
 import type { TaskOutcomeLog } from "./outcomes.ts";
 import { listNetworkKeys } from "./pod-networks.ts";
 import type { RemovalTracker } from "./removal-tracker.ts";
@@ -70,8 +69,7 @@ export interface TaskManagerOptions
   readonly host: Pick<HostShutdownTracker, keyof HostShutdownTracker>;
   /** Absent if the node has no engine. */
   readonly inventory?: Pick<VolumeInventoryReporter, "follow"> | undefined;
-  readonly diskCheck?: Pick<VolumeDiskChecker, "follow"> | undefined;
-  readonly requiredMounts?: Pick<RequiredMountChecker, "follow">;
+  readonly diskCheck?: Pick<DiskChecker, "follow"> | undefined;
   readonly volumeRemover: Pick<VolumeRemover, "sweep">;
   readonly removals: RemovalTracker;
   /**
@@ -234,7 +232,7 @@ export class TaskManager {
     delta: NodeAssignments["delta"],
   ): void {
     const assigned = { secrets, configs, networks, volumes };
-    void this.#options.requiredMounts?.follow(delta?.tasks ?? tasks, node?.mountAdoptions);
+    this.#options.diskCheck?.follow(delta?.tasks ?? tasks, volumes, node?.mountAdoptions);
     for (const task of delta?.tasks ?? tasks) this.#assign({ task, assigned }, delta === undefined);
     for (const id of delta?.removed ?? this.#listUnassigned(tasks)) {
       this.#restored.delete(id);
@@ -246,7 +244,6 @@ export class TaskManager {
       this.#usedNetworks = new Set(tasks.flatMap(listNetworkKeys));
     this.#keepNetworks();
     this.#volumes = volumes;
-    this.#options.diskCheck?.follow(volumes);
     this.#options.inventory?.follow({ tasks, volumes, searchedPaths });
     this.#removeVolumes();
   }

@@ -29,11 +29,7 @@ export interface ActionContext {
   readonly volumes: VolumeAccess;
   readonly copies: PendingCopyStore;
   prefetch(arriving: ArrivingTask, signal: AbortSignal): Promise<void>;
-  findMissingData(
-    volume: VolumeRow,
-    signal: AbortSignal,
-    requiredMounts?: readonly string[],
-  ): Promise<Error | undefined>;
+  findMissingData(volume: VolumeRow, signal: AbortSignal): Promise<Error | undefined>;
 }
 
 /** Performs one job of a transfer. Each job can be repeated after the agent has restarted. */
@@ -60,14 +56,13 @@ export class TransferActionRunner {
   /** Returns the job's warnings. */
   async run(): Promise<readonly string[]> {
     const { volumes } = this.#context;
-    const { action, volume, transfer, arriving = [], requiredMounts = [] } = this.#job;
+    const { action, volume, transfer, arriving = [] } = this.#job;
     const { id, kind, stopsTasks, keepsSetuid = false } = transfer;
     await volumes.removeWorkers(this.#name);
     switch (action) {
       case "prepare": {
-        // Both nodes of a move need the declared mounts, and the tasks have not stopped yet.
-        if (requiredMounts.length > 0) await this.#requireData();
         const existing = await this.#checkVolume();
+        if (kind !== "import") await this.#requireData();
         await volumes.prepare();
         for (const task of arriving) await this.#context.prefetch(task, this.#signal);
         if (kind !== "move") return [];
@@ -97,8 +92,7 @@ export class TransferActionRunner {
   }
 
   async #requireData(): Promise<void> {
-    const { volume, requiredMounts } = this.#job;
-    const error = await this.#context.findMissingData(volume, this.#signal, requiredMounts);
+    const error = await this.#context.findMissingData(this.#job.volume, this.#signal);
     if (error !== undefined) throw error;
   }
 

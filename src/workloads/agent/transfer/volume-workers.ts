@@ -36,7 +36,7 @@ const LABEL_WORKER = "io.kvorum.volume-worker";
 /** Stands for an empty volume that lasts as long as its worker. */
 export const SCRATCH_VOLUME = "";
 const KEY_BYTES = 32;
-const READING_JOBS: ReadonlySet<WorkerJob["kind"]> = new Set(["send", "measure"]);
+const READING_JOBS: ReadonlySet<WorkerJob["kind"]> = new Set(["send", "measure", "verify"]);
 const READ_CAPABILITIES = ["DAC_OVERRIDE"];
 const WRITE_CAPABILITIES = [...READ_CAPABILITIES, "CHOWN", "FOWNER", "FSETID", "SETFCAP"];
 
@@ -55,6 +55,8 @@ interface ArchiveResult {
   readonly warnings: readonly string[];
   /** False if files changed while the archive was written. */
   readonly isConsistent: boolean;
+  /** The ID of staged files, if their file system can store one. */
+  readonly dataId?: string | undefined;
 }
 
 /** Reads and writes local volumes. A volume is a name in the engine, or a directory's path. */
@@ -201,10 +203,12 @@ export class VolumeWorkerLauncher {
     use: (link: ArchiveLink) => Promise<void>,
   ): Promise<ArchiveResult> {
     let isConsistent = false;
+    let dataId: string | undefined;
     const failed = new AbortController();
     let peer: Promise<void> | undefined;
     const onProgress = ({ endpoint, ...progress }: WorkerProgress): void => {
       isConsistent ||= progress.isConsistent === true;
+      dataId ??= progress.dataId;
       if (endpoint === undefined) return;
       const connect = async (): Promise<void> => {
         using link = await dialLink(endpoint);
@@ -215,7 +219,7 @@ export class VolumeWorkerLauncher {
     try {
       const either = AbortSignal.any([signal, failed.signal]);
       const warnings = await this.run(volume, job, either, onProgress);
-      return { warnings, isConsistent };
+      return { warnings, isConsistent, dataId };
     } catch (error) {
       throw failed.signal.aborted ? failed.signal.reason : error;
     } finally {

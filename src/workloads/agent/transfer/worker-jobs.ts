@@ -11,17 +11,20 @@ import {
   digestTree,
   discardStagedContents,
   ensureDataId,
+  hasDataId,
   InvalidArchiveError,
   type LinkEndpoint,
   type LinkMessage,
   LinkPeerError,
+  markDataId,
   measureFreeSpace,
   measureTree,
-  replaceDataId,
+  removeMarkers,
   stageContents,
   type Tree,
   TreeExtractor,
   TreePacker,
+  writeDataId,
 } from "../archive/index.ts";
 
 /** Interval at which a worker reports its progress to the agent. */
@@ -36,12 +39,14 @@ export type WorkerJob =
   | { readonly kind: "send"; readonly isCopy: boolean }
   /** Fills an empty volume from a `send` job, and verifies it. */
   | { readonly kind: "copy"; readonly from: LinkEndpoint }
-  /** Listens, and extracts an archive beside the volume's contents. */
+  /** Listens, and extracts an archive beside the volume's contents. `id` becomes its data ID. */
   | { readonly kind: "stage"; readonly id: string; readonly keepsSetuid: boolean }
-  /** Replaces the volume's contents with the staged ones. */
-  | { readonly kind: "commit"; readonly id: string }
-  /** Reports the volume's size and data ID, and assigns `newId` if it has none. */
-  | { readonly kind: "identify"; readonly newId: string }
+  /** Replaces the volume's contents with the staged ones. With `marks`, `verify` will know them. */
+  | { readonly kind: "commit"; readonly id: string; readonly marks?: boolean }
+  /** Reports the volume's data ID, and assigns `newId` if it has none. */
+  | { readonly kind: "identify"; readonly newId: string; readonly measures?: boolean }
+  /** Reports `dataId` if the volume has the files that were committed under that ID. */
+  | { readonly kind: "verify"; readonly dataId: string }
   /** Reports the volume's size, and the room on its file system. */
   | { readonly kind: "measure" }
   /** Removes staged contents. */
@@ -66,7 +71,7 @@ export interface WorkerProgress {
   readonly isEmpty?: boolean;
   /** Whether the files that were sent or staged are all from one moment. */
   readonly isConsistent?: boolean;
-  /** The result of `identify`. Absent if the volume cannot store an ID. */
+  /** The result of `identify`, `verify` or `stage`. Absent if the volume cannot store an ID. */
   readonly dataId?: string | undefined;
   /** The codes of the job's error and of its last warning, if they are translated sentences. */
   readonly failure?: "move-volume-written" | "move-copy-differs";
@@ -119,6 +124,7 @@ export class WorkerJobRunner {
   }
 
   async #perform(job: WorkerJob): Promise<readonly string[]> {
+    const { tree, emit } = this.#context;
     switch (job.kind) {
       case "send":
         return this.#send(job.isCopy);
@@ -127,23 +133,27 @@ export class WorkerJobRunner {
       case "stage":
         return this.#stage(job.id, job.keepsSetuid);
       case "commit":
-        commitStagedContents(this.#context.tree, job.id);
+        commitStagedContents(tree, job.id);
+        if (job.marks === true) markDataId(tree, job.id);
         return [];
       case "identify":
-        if (!statSync(this.#context.tree.root).isDirectory())
+        if (!statSync(tree.root).isDirectory())
           throw new KvorumError("bad-request", "it is a single file; mount its directory instead");
-        this.#context.emit({ dataId: ensureDataId(this.#context.tree, job.newId) });
-        this.#context.emit({ totalBytes: measureTree(this.#context.tree.root) });
+        removeMarkers(tree);
+        emit({ dataId: ensureDataId(tree, job.newId) });
+        if (job.measures === true) emit({ totalBytes: measureTree(tree.root) });
+        return [];
+      case "verify":
+        if (hasDataId(tree, job.dataId)) emit({ dataId: job.dataId });
         return [];
       case "measure": {
-        const { tree, emit } = this.#context;
         const { free, reserve } = measureFreeSpace(tree.root);
         emit({ totalBytes: measureTree(tree.root), spareBytes: Math.max(0, free - reserve) });
         return [];
       }
       case "discard":
-        discardStagedContents(this.#context.tree);
-        this.#context.emit({ isEmpty: readdirSync(this.#context.tree.root).length === 0 });
+        discardStagedContents(tree);
+        emit({ isEmpty: readdirSync(tree.root).length === 0 });
         return [];
       default:
         return assertNever(job);
@@ -193,15 +203,14 @@ export class WorkerJobRunner {
       throw new KvorumError("conflict", "another file system is mounted inside the directory");
     let warnings: readonly string[] = [];
     await stageContents(this.#context.tree, id, async (staged) => {
-      // An archive without a data ID must not inherit that of the contents it replaces.
-      replaceDataId(staged, id);
       const extractor = this.#track(new TreeExtractor(staged, { keepsSetuid }));
       await extractFrom(link, extractor);
       if (extractor.entries === 0)
         throw new InvalidArchiveError(
           "it has no entries, as after a failed tar; to empty the volume, pack an empty directory",
         );
-      this.#context.emit({ isConsistent: extractor.isConsistent });
+      // The original may still exist and change, so a copy must not keep its ID.
+      this.#context.emit({ isConsistent: extractor.isConsistent, dataId: writeDataId(staged, id) });
       warnings = extractor.warnings.list();
       if (readdirSync(staged.root).length === 0) {
         this.#context.emit({ lastWarning: "import-empty" });

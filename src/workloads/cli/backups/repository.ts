@@ -58,7 +58,7 @@ the backup has a restore hook. The size of a snapshot needs restic 0.17.`,
       }),
     );
     const rows = backups.map(
-      ({ id, time, kind, name, node, clusterId, bytes, copy, restoreHook }) => [
+      ({ id, time, kind, name, node, clusterId, bytes, copy, restoreHook, origin }) => [
         shortenBackupId(id),
         formatGoJsonTime(Math.floor(time / 1000) * 1000),
         kind,
@@ -66,7 +66,7 @@ the backup has a restore hook. The size of a snapshot needs restic 0.17.`,
         node,
         clusterId.slice(0, 12),
         bytes === undefined ? "-" : formatBinaryBytes(bytes),
-        `${copy ?? "-"}${restoreHook ? "+hook" : ""}`,
+        `${copy ?? "-"}${restoreHook ? "+hook" : ""}${origin ? ` (${origin})` : ""}`,
       ],
     );
     const header = ["ID", "TIME", "KIND", "NAME", "NODE", "CLUSTER", "SIZE", "COPY"];

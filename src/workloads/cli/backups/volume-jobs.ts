@@ -33,7 +33,7 @@ export const volumeBackupCommand: DockerCommand = {
 These labels of a volume, or annotations of a claim, control its backups:
 
     kvorum.backup          An interval ("6h") or a cron schedule in UTC ("0 3 * * *")
-    kvorum.backup.retain   Backups to keep, or 0 for all. Default: the node's backup.retain
+    kvorum.backup.retain   Recent backups to keep, or 0 for all. Default: the node's backup.retain
     kvorum.backup.stop     "true" stops the volume's tasks while it is read
     kvorum.backup.hook     A shell command that must first succeed in the volume's container,
                            within an hour
@@ -53,7 +53,8 @@ export const volumeRestoreCommand: DockerCommand = {
   help: `Restore volumes from the repository
 
 The volume's tasks stop meanwhile. Its current data stays until the whole backup is on the node's
-disk, so the node needs room for both. A claim accepts only backups from its own namespace.
+disk, so the node needs room for both, and is then saved as a backup. A claim accepts only backups
+from its own namespace.
 
 Tasks and scheduled backups then wait for the backup's restore hook. If that fails, or if there is
 none and files changed during the backup, they wait for "kvorum volume confirm", and the exit status
@@ -71,6 +72,7 @@ is 1. Interrupting this command does not cancel the restore.
     },
     { name: "force", short: "f", kind: "bool", help: "Replace the volume's current data" },
     { name: "missing", kind: "bool", help: "Restore all backed-up volumes whose data is missing" },
+    { name: "no-save", kind: "bool", help: "Do not back up the data that is replaced" },
     {
       name: "node",
       kind: "string",
@@ -98,6 +100,7 @@ is 1. Interrupting this command does not cancel the restore.
       backup: flags.string("backup") || undefined,
       node: flags.string("node") || undefined,
       force: flags.bool("force"),
+      "no-save": flags.bool("no-save"),
       own: flags.bool("missing"),
       "earlier-namespace": flags.bool("earlier-namespace"),
     });

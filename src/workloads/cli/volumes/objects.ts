@@ -97,15 +97,15 @@ export const volumeAdoptCommand: DockerCommand = {
   help: `Choose the node whose copy of a volume is live
 
 A workload adopts its data by itself if exactly one node has it. Use this command when several
-nodes do, after copying data by hand, or when the data is gone. It copies and deletes nothing: the
-data on the previous node stays as a stale copy. If that node is only unreachable, its task keeps
-running until the node reconnects.
+nodes do, after copying data to another node or disk, or when the data is gone. It copies and deletes
+nothing: the data on the previous node stays as a stale copy. If that node is only unreachable, its
+task keeps running until the node reconnects.
 
     $ kvorum volume adopt --node h2 shop_data           use the data on h2
     $ kvorum volume adopt --node h2 /srv/notes          the same for a bind mount
     $ kvorum volume adopt --from old_db default/data    give a Docker volume to a new claim
     $ kvorum volume adopt --empty --node h3 shop_data   start again without the data
-    $ kvorum volume adopt /srv/disk@h2                  accept a new disk (kvorum.volumes.mounts)`,
+    $ kvorum volume adopt /srv/notes@h2                 accept the disk and files that are there`,
   flags: [
     {
       name: "node",

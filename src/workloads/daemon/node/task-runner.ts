@@ -115,22 +115,22 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
   });
   const endpoints = new TaskEndpoints(scope, { ...options, directory });
   const node = { name: agent.name, address: config.advertiseAddr };
-  const engineAddress = getEngineAddress(options);
+  const engine = getEngineAddress(options);
   const transfers = await startVolumeTransfers(scope, {
-    ...{ nodeId, node, backend, directory, platform, logger },
-    engine: engineAddress,
+    ...{ nodeId, node, backend, directory, platform, logger, engine },
     checkMayRun: agent.checkMayRunWorkloads,
     prefetch: (arriving, signal) => runner.prefetch(arriving, signal),
-    findMissingData: (volume, signal, points) => runner.findMissingData(volume, signal, points),
+    findMissingData: (volume, signal) => runner.findMissingData(volume, signal),
     refreshInventory: () => runner.refreshInventory(),
     whileReleased: (volume, remove) => runner.whileVolumeReleased(volume, remove),
   });
-  const deliveries = startDeliveries(scope, { ...options, directory, engine: engineAddress });
+  const deliveries = startDeliveries(scope, { ...options, directory, engine });
   let reconciled = false;
   let ending = false;
   const backupModule =
     config.backup.repository === "" ? undefined : await import("./volume-backups.ts");
-  const recovery = createRecoveryHooks({ nodeId, backend, clock, logger });
+  const onStart = (task: TaskRow): void => backups?.noteStart(task);
+  const recovery = createRecoveryHooks({ nodeId, backend, clock, logger, onStart }, transfers);
   let markDescribed = (): void => undefined;
   const described = new Promise<void>((resolve) => (markDescribed = resolve));
   const runner: TaskRunner = startTaskRunner(scope, {
@@ -183,7 +183,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       admit: fence && ((addresses) => fence.admit(addresses)),
     },
     onEngineTraits: ({ unsupported }) => traffic.setKernelObstacle(unsupported.kernelForwarding),
-    engine: engineAddress,
+    engine,
     deliveries,
     beforeStart: recovery.beforeStart,
     isVolumeHidden: (name) =>

@@ -6,6 +6,7 @@ import type { Scope } from "../../../lib/util/scope.ts";
 import { HOOK_TIMEOUT_MS, openRepository, VolumeBackupRunner } from "../../agent/backup/index.ts";
 import { ContainerCommandRunner, type TaskRunner } from "../../agent/tasks/index.ts";
 import type { VolumeWorkerLauncher } from "../../agent/transfer/index.ts";
+import { sendNodeReport } from "./node-calls.ts";
 
 export interface VolumeBackupOptions {
   readonly agent: RunningServer | RunningClient;
@@ -38,6 +39,8 @@ export function startVolumeBackups(
     retain: config.backup.retain,
     repository: openRepository(config, platform),
     volumes,
+    reportData: (volumeData) =>
+      sendNodeReport(agent.ownBackend, { nodeId, statuses: [], volumeData }),
     refreshInventory: () => runner.refreshInventory(),
     findMissingData: runner.findMissingData,
     prefetch: (arriving, signal) => runner.prefetch(arriving, signal),

@@ -1,6 +1,6 @@
 // Connects restored volumes to the task runner, even if the node no longer has backup settings.
 
-import type { VolumeRow } from "../../../model/workload/index.ts";
+import type { TaskRow, VolumeRow } from "../../../model/workload/index.ts";
 import type { RecoveryGate, RecoveryGateOptions } from "../../agent/backup/index.ts";
 import { runInContainerCopy, type TaskRunnerOptions } from "../../agent/tasks/index.ts";
 
@@ -9,8 +9,14 @@ interface RecoveryHooks extends Pick<TaskRunnerOptions, "beforeStart"> {
   setVolumes(volumes: readonly VolumeRow[]): void;
 }
 
+interface RecoveryHookOptions extends Omit<RecoveryGateOptions, "listRecovering" | "volumes"> {
+  /** Called once a container may start. */
+  readonly onStart: (task: TaskRow) => void;
+}
+
 export function createRecoveryHooks(
-  options: Omit<RecoveryGateOptions, "listRecovering">,
+  options: RecoveryHookOptions,
+  transfers: { readonly launcher: RecoveryGateOptions["volumes"] } | undefined,
 ): RecoveryHooks {
   let recovering: readonly VolumeRow[] = [];
   let gate: RecoveryGate | undefined;
@@ -21,12 +27,19 @@ export function createRecoveryHooks(
       );
     },
     async beforeStart({ task, run }, original, signal) {
-      if (recovering.length === 0 || !(task.volumes || task.spec.ContainerSpec?.Mounts)) return;
+      const hasMounts = task.volumes ?? task.spec.ContainerSpec?.Mounts;
+      if (transfers === undefined || recovering.length === 0 || !hasMounts)
+        return options.onStart(task);
       const backup = await import("../../agent/backup/index.ts");
-      gate ??= new backup.RecoveryGate({ ...options, listRecovering: () => recovering });
+      gate ??= new backup.RecoveryGate({
+        ...options,
+        volumes: transfers.launcher,
+        listRecovering: () => recovering,
+      });
       const runHook = (volumeId: string, command: string): Promise<string | undefined> =>
         runInContainerCopy(original, { name: `kvorum-restore-${volumeId}`, command }, signal);
       await gate.admit({ taskId: task.id, container: run?.name, runHook }, signal);
+      options.onStart(task);
     },
   };
 }

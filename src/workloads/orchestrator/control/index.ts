@@ -17,5 +17,5 @@ export { findSecretOrConfig } from "./secrets-configs.ts";
 export { listFileReferences } from "./services/dependencies.ts";
 export { DEFAULT_SWARM_SPEC, listIgnoredSwarmSettings } from "./swarm-spec.ts";
 export type { PrivilegeCheck } from "./transaction.ts";
-export { judgeVolumeRequest, recordVolumeDirectory } from "./volumes/grants.ts";
+export { judgeVolumeRequest, recordVolumeData, recordVolumeDirectory } from "./volumes/grants.ts";
 export { iterateServiceVolumes, listBoundSlots } from "./volumes/references.ts";

@@ -13,6 +13,7 @@ import {
   BACKUP_LABELS,
   describeFailedRestore,
   describeOmittedDirectories,
+  explainReplacedData,
   formatVolumeReference,
   getActiveBackupJob,
   getBackupDueTime,
@@ -38,6 +39,7 @@ export function* summarizeBackups(
   let omissions: ReadonlyMap<string, Explanation> | undefined;
   for (const [, row] of view.volumes.entries()) {
     yield;
+    if (hasReplacedData(row)) problems.push(describeReplacedData(row));
     const isBackedUp = hasBackupLabels(row) || row.backup?.job?.kind === "backup";
     if (!isBackedUp || row.removing === true) continue;
     // A local volume that has never had a node has no data.
@@ -63,6 +65,23 @@ export function* summarizeBackups(
     });
   }
   return { backups, problems };
+}
+
+function hasReplacedData({ backup, removing }: VolumeRow): boolean {
+  return backup?.data?.foundId !== undefined && removing !== true;
+}
+
+function describeReplacedData(row: VolumeRow): ClusterProblem {
+  const volume = formatVolumeReference(row);
+  return {
+    Code: "volume-replaced",
+    Severity: "critical",
+    Service: "",
+    Node: row.binding?.hostname ?? "",
+    ...toProblemText(explain("about-volume", { volume, reason: explainReplacedData(row) })),
+    Count: 1,
+    Volume: volume,
+  };
 }
 
 /** Returns what the backups of each volume omit, by its local name. Yields after each service. */

@@ -34,7 +34,6 @@ import { hasRevisionSizes, staysInRevision } from "./updates/revision-sizes.ts";
 import { planSurgeRollingUpdate, stopTasksForRecreate } from "./updates/surge-update.ts";
 import { holdUpdateWithoutRoom, planUpdate } from "./updates/update.ts";
 import { getCurrentStrategy } from "./updates/update-config.ts";
-import { syncRequiredMounts } from "./volumes/required-mounts.ts";
 import { recordSearchedPaths } from "./volumes/resolver/search.ts";
 import { storeSlotRecords } from "./volumes/resolver/store.ts";
 import { recordImageVolumes, recordVolumes } from "./volumes/volume-records.ts";
@@ -65,7 +64,6 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
   yield* storeSlotRecords(draft);
   planEndpoint(draft);
   if (draft.view.holdsReleasedTask) return yield* planReleasedTask(draft);
-  yield* syncRequiredMounts(draft);
   holdUpdateWithoutRoom(draft);
   holdUnsafeUpdate(draft);
   if (isSuspended)

@@ -23,7 +23,6 @@ import { createNotFoundError, createPreconditionError } from "../control/errors.
 import { loadBackups } from "../control/handlers.ts";
 import { runTransaction } from "../control/transaction.ts";
 import { findVolumeCopy } from "../control/volumes/references.ts";
-import { listVolumeMounts } from "../control/volumes/required-mounts.ts";
 import { PLANNER_RETRY_DELAY_MS } from "../limits.ts";
 import { JobTracker, listJobs } from "./jobs.ts";
 import { type CopyFate, decideCopyFate } from "./pending-copies.ts";
@@ -143,10 +142,7 @@ export class VolumeTransferManager {
         const from = action === "copy" ? this.#tracker.getReport(all[0])?.endpoint : undefined;
         const awaitsSender = action === "copy" && from === undefined && report === undefined;
         const arriving = report ? undefined : listArrivingTasks(this.#context.view(), row, nodeId);
-        const usesLiveData = transfer.kind !== "import" && transfer.staleCopy === undefined;
-        const requiredMounts =
-          usesLiveData && !report ? listVolumeMounts(this.#context.view(), row) : undefined;
-        const details = { volume, transfer, from, arriving, requiredMounts };
+        const details = { volume, transfer, from, arriving };
         jobs.push({ action: awaitsSender ? "prepare" : action, ...details });
       }
     }

@@ -13,6 +13,7 @@ import {
   shortenExplanation,
 } from "../../../model/index.ts";
 import {
+  acceptData,
   describeFailedRestore,
   forgetDirectory,
   getActiveBackupJob,
@@ -251,7 +252,9 @@ function finishCopying(
   else
     for (const row of rows)
       tx.put("volumes", {
-        ...omitStoreMetadata(transfer.kind === "import" ? forgetDirectory(row) : row),
+        ...omitStoreMetadata(
+          transfer.kind === "import" ? forgetDirectory(acceptData(row, undefined, tx.now)) : row,
+        ),
         ...(transfer.kind === "import" && { data: "required" }),
       });
   if (transfer.error !== undefined && rows[0] !== undefined) restartMovedReplicas(tx, rows[0]);

@@ -215,7 +215,7 @@ describe("the repository's scheduler", () => {
     const failures = new Map();
     const scheduler = new RepositoryScheduler({
       ...{ platform, datacenter: "dc1", nodeName: "n1" },
-      settings: { intervalMs: HOUR_MS, retain: 0 },
+      settings: { intervalMs: HOUR_MS, retain: 0, retainDays: 0, retainMonths: 0 },
       repository: {
         list: async () => [],
         save: async () => "1",
@@ -249,7 +249,10 @@ describe("the repository's scheduler", () => {
           },
           remove: async (ids) => void removed.push(...ids),
         },
-        { settings: { intervalMs: HOUR_MS, retain: 1 }, getRecoveryEpoch: () => epoch },
+        {
+          settings: { intervalMs: HOUR_MS, retain: 1, retainDays: 0, retainMonths: 0 },
+          getRecoveryEpoch: () => epoch,
+        },
       );
       state.now += hour * HOUR_MS;
       await scheduler.check(t.signal);

@@ -41,7 +41,7 @@ describe("the recorded directory of a volume", () => {
     assert.equal(getRow(swarm).directoryId, "2-1");
   });
 
-  it("is kept when a copy on another node is adopted, so that its absence is noticed", async () => {
+  it("is forgotten when a copy on another node is adopted, whose data stays required", async () => {
     await using swarm = await VolumeSwarm.create();
     await deploy(swarm, "db", { mounts: [volume("pg")] });
     await report(swarm);
@@ -49,7 +49,8 @@ describe("the recorded directory of a volume", () => {
     swarm.seed(node, "pg");
     await deploy(swarm, "db", { mounts: [volume("pg")], replicas: 0 });
     await swarm.control("Volume.Adopt", { targets: ["pg"], node });
-    assert.deepEqual([getRow(swarm).binding?.hostname, getRow(swarm).directoryId], [node, "2-1"]);
+    const { binding, directoryId, data } = getRow(swarm);
+    assert.deepEqual([binding?.hostname, directoryId, data], [node, undefined, "required"]);
   });
 
   it("is forgotten with the last service, even if a report arrives late", async () => {
@@ -106,28 +107,6 @@ describe("the recorded directory of a volume", () => {
       await deploy(swarm, "db", { ...shop, constraints });
       assert.deepEqual(swarm.ls(), ["/srv/pg h2 in-use"]);
     });
-
-  it("warns at adopt --empty, and again when the disk returns and hides the new files", async () => {
-    await using swarm = await VolumeSwarm.create();
-    await deploy(swarm, "db", shop);
-    await reportDisk(swarm, "/srv");
-    const adopted = await swarm.control("Volume.Adopt", { targets: ["/srv/pg"], empty: true });
-    assert.match(JSON.stringify(adopted), /the disk at \/srv; .* mounting it later hides/);
-    await deploy(swarm, "db", { ...shop, image: "db:2" });
-    const listReasons = () => listRows(swarm.view.tasks).map(({ reason }) => reason?.message);
-    await reportDisk(swarm, "/");
-    assert.doesNotMatch(listReasons().join(), /warning/);
-    await reportDisk(swarm, "/srv");
-    assert.match(listReasons().join(), /warning: \/srv\/pg is now on the disk at \/srv,/);
-  });
-
-  it("gives a task one warning, however often its disk changes", async () => {
-    await using swarm = await VolumeSwarm.create();
-    await deploy(swarm, "db", shop);
-    for (const point of ["/", "/srv", "/", "/srv"]) await reportDisk(swarm, point);
-    const { reason } = listRows(swarm.view.tasks)[0] ?? assert.fail();
-    assert.equal(reason?.message?.match(/\/srv\/pg is now on the disk/g)?.length, 1);
-  });
 });
 
 describe("a deployment that leaves data behind", () => {

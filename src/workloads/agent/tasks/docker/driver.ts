@@ -52,12 +52,11 @@ import {
   PAUSE_GRACE_PERIOD_MS,
   UNHEALTHY_REVIEW_INTERVAL_MS,
 } from "../limits.ts";
-import type { RequiredMountChecker } from "../mounts/required-mounts.ts";
 import { buildContainerConfig } from "./container.ts";
 import { ContainerNameReporter } from "./container-name-reporter.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
 import { VolumeDataGuard } from "./data/data-guard.ts";
-import type { VolumeDiskChecker } from "./data/disk-check.ts";
+import type { DiskChecker } from "./data/disk-check.ts";
 import { createContainerOnData } from "./data/required-volumes.ts";
 import type { VolumeRequestSender } from "./data/volume-grants.ts";
 import { wasStoppedByEngine } from "./engine-restart.ts";
@@ -107,8 +106,7 @@ export interface DockerTaskDriverOptions
   readonly monitor: EngineMonitor;
   readonly clients: Pick<ClientGate, "wait">;
   readonly inventory: Pick<VolumeInventoryReporter, "refresh" | "mustKeep">;
-  readonly diskCheck: Pick<VolumeDiskChecker, "findMissingData">;
-  readonly requiredMounts: Pick<RequiredMountChecker, "checkTask">;
+  readonly diskCheck: Pick<DiskChecker, "findMissingData" | "findMissingDirectory">;
   readonly keeper: Pick<VolumeKeeper, "whileReleased">;
   readonly orphanCleaner: OrphanedContainerCleaner;
   readonly nodeId: string;
@@ -158,7 +156,6 @@ export class DockerTaskDriver implements TaskDriver {
       engine,
       options.inventory,
       options.diskCheck,
-      options.requiredMounts,
       options.sendVolumeRequest,
     );
     this.#volumes = new DockerVolumeManager({ ...options, watch: this.#watch, guard: this.#guard });

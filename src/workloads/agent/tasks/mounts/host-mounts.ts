@@ -8,8 +8,13 @@ import { SerialQueue } from "../../../../lib/util/async/serial-queue.ts";
 /** After this long, or with a full queue, the result of an inspection counts as unknown. */
 const INSPECTION_TIMEOUT_MS = 5_000;
 const MAX_QUEUED_INSPECTIONS = 1_000;
-/** File systems whose statfs(2) ID comes from their UUID, and so survives a reboot. */
-const TYPE_WITH_STABLE_ID = /^(ext[234]|btrfs)$/;
+/** Each disk costs a process at each start, so further ones below a directory are not checked. */
+const MAX_NESTED_DISKS = 64;
+/** File systems whose statfs(2) ID is stored on the disk, and so survives a reboot. */
+const TYPE_WITH_STABLE_ID = /^(ext[234]|btrfs|zfs)$/;
+/** File systems that keep no data across a reboot. */
+const VOLATILE_TYPE =
+  /^(autofs|binfmt_misc|bpf|cgroup2?|devpts|devtmpfs|hugetlbfs|mqueue|nsfs|proc|ramfs|rpc_pipefs|squashfs|sysfs|tmpfs|fuse\.(gvfsd-fuse|lxcfs|portal))$/;
 
 interface MountEntry {
   readonly id: string;
@@ -25,9 +30,13 @@ interface MountEntry {
 
 export interface HostPath {
   readonly realPath: string;
+  /** False if the inspection timed out, so that `realPath` may contain symbolic links. */
+  readonly isResolved: boolean;
   /** The mount that holds the path. */
   readonly mount: MountEntry;
   readonly mounts: readonly MountEntry[];
+  /** The agent's mounts. A systemd unit can have a mount namespace of its own. */
+  readonly ownMounts: readonly MountEntry[];
   /** Absent if the inspection timed out, or if the path differs in the agent's mount namespace. */
   readonly directory: DirectoryState | undefined;
 }
@@ -38,6 +47,18 @@ export interface FileSystemIdentity {
   readonly origin: string;
   readonly uuid?: string | undefined;
   readonly fsid?: string | undefined;
+}
+
+export interface Disk {
+  readonly point: string;
+  readonly identity: FileSystemIdentity;
+}
+
+/** The file systems that hold a directory's data. */
+export interface DiskLayout {
+  /** Absent if the directory is in memory. */
+  readonly holder?: Disk | undefined;
+  readonly nested: readonly Disk[];
 }
 
 type HostPlatform = Pick<Platform, "clock" | "disks" | "files">;
@@ -71,35 +92,61 @@ export class HostMountReader {
     );
     const realPath = seen?.realPath ?? path;
     const mounts = parseMounts(await this.#read("/proc/1/mountinfo"));
+    const ownMounts = parseMounts(await this.#read("/proc/self/mountinfo"));
     const mount = findMount(mounts, realPath);
-    // A systemd unit can have a mount namespace of its own.
-    const own = findMount(parseMounts(await this.#read("/proc/self/mountinfo")), realPath);
-    if (mount === undefined || own === undefined) return undefined;
-    const resolve = ({ device, root, point }: MountEntry): string =>
-      join(device, root, relative(point, realPath), ".");
-    const directory = resolve(own) === resolve(mount) ? seen : undefined;
-    return { realPath, mount, mounts, directory };
+    if (mount === undefined) return undefined;
+    const directory = isSameDirectory(mount, findMount(ownMounts, realPath), realPath)
+      ? seen
+      : undefined;
+    return { realPath, isResolved: seen !== undefined, mount, mounts, ownMounts, directory };
   }
 
-  /** Identifies the file system that is mounted at a path, or returns `undefined` if none is. */
-  async identify({
-    realPath,
-    mount,
-    directory,
-  }: HostPath): Promise<FileSystemIdentity | undefined> {
+  /** Identifies the disks at and below a path, except the mounts of containers. */
+  async readLayout(path: HostPath, engineDirectory: string | undefined): Promise<DiskLayout> {
+    const { realPath, mounts } = path;
+    const hasEngine = engineDirectory !== undefined && isWithinDirectory(engineDirectory, realPath);
+    const isOfContainer = ({ point, type }: MountEntry): boolean =>
+      type === "overlay" || (hasEngine && point.startsWith(`${engineDirectory}/`));
+    const inner = mounts
+      .filter(({ point }) => point !== realPath && isWithinDirectory(point, realPath))
+      .filter((mount) => !isOfContainer(mount));
+    const readDisk = async (mount: MountEntry): Promise<Disk | undefined> => {
+      const { point, type } = mount;
+      const identity = VOLATILE_TYPE.test(type) ? undefined : await this.identify(path, point);
+      return identity && { point, identity };
+    };
+    const holder = await readDisk(findHolder(path));
+    const nested: Disk[] = [];
+    for (const mount of inner) {
+      if (nested.length === MAX_NESTED_DISKS) break;
+      const isHolder = findHolder({ mount, mounts }) === mount;
+      const isVisible = findMount(mounts, mount.point) === mount;
+      const disk = isHolder && isVisible ? await readDisk(mount) : undefined;
+      if (disk !== undefined) nested.push(disk);
+    }
+    return { ...(holder && { holder }), nested };
+  }
+
+  /**
+   * Identifies the file system at a mount point, or returns `undefined` if none is mounted. This does
+   * not queue behind the inspection of a file system that hangs.
+   */
+  async identify(known: HostPath, point: string): Promise<FileSystemIdentity | undefined> {
     const { disks } = this.#platform;
-    const { point, type, source, root } = mount;
-    // An automount point remains in the table while its file system is absent.
-    if (point !== realPath || type === "autofs") return undefined;
+    // An automount point remains in the table while its file system is absent or idle.
+    const isIdle = findMount(known.mounts, point)?.type === "autofs";
+    const { mounts, ownMounts } = (isIdle ? await this.locate(point) : undefined) ?? known;
+    const mount = findMount(mounts, point);
+    if (mount?.point !== point || mount.type === "autofs") return undefined;
+    const { type, source, root } = mount;
     const isDevice = source.startsWith("/dev/");
     const origin = [type, ...(isDevice ? [] : [source]), ...(root === "/" ? [] : [root])].join(" ");
-    if (!isDevice || disks === undefined) return { origin };
-    const hasId = directory !== undefined && TYPE_WITH_STABLE_ID.test(type);
-    return {
-      origin,
-      uuid: await this.#withTimeout(disks.findUuid(source)),
-      fsid: hasId ? await this.#withTimeout(disks.readFileSystemId(realPath)) : undefined,
-    };
+    if (disks === undefined) return { origin };
+    const hasId =
+      TYPE_WITH_STABLE_ID.test(type) && isSameDirectory(mount, findMount(ownMounts, point), point);
+    const uuid = isDevice ? await this.#withTimeout(disks.findUuid(source)) : undefined;
+    const fsid = hasId ? await this.#withTimeout(disks.readFileSystemId(point)) : undefined;
+    return { origin, ...(uuid && { uuid }), ...(fsid && { fsid }) };
   }
 
   async #withTimeout<T>(inspection: Promise<T>): Promise<T | undefined> {
@@ -113,7 +160,27 @@ export class HostMountReader {
   }
 }
 
-export function isWithinDirectory(path: string, directory: string): boolean {
+/** Returns the mount that holds a path. A directory that is bound onto itself is no other disk. */
+export function findHolder({ mount, mounts }: Pick<HostPath, "mount" | "mounts">): MountEntry {
+  const parent = mounts.find((one) => one !== mount && one.id === mount.parentId);
+  if (parent === undefined || !isSameDirectory(mount, parent, mount.point)) return mount;
+  return findHolder({ mount: parent, mounts });
+}
+
+/** Returns a path as it would be without the mounts at and below it. */
+export function omitInnerDisks(path: HostPath): HostPath {
+  const mounts = path.mounts.filter(({ point }) => !isWithinDirectory(point, path.realPath));
+  return { ...path, mounts, mount: findMount(mounts, path.realPath) ?? path.mount };
+}
+
+/** Reports whether a path leads to the same files through both mounts. */
+function isSameDirectory(a: MountEntry, b: MountEntry | undefined, path: string): boolean {
+  const resolve = ({ device, root, point }: MountEntry): string =>
+    join(device, root, relative(point, path), ".");
+  return b !== undefined && resolve(a) === resolve(b);
+}
+
+function isWithinDirectory(path: string, directory: string): boolean {
   return directory === "/" || `${path}/`.startsWith(`${directory}/`);
 }
 

@@ -33,7 +33,6 @@ import type {
   TaskRuntimeInfo,
 } from "../interfaces.ts";
 import { HEALTH_CHECK_OUTPUT_MAX_BYTES, KILLED_EXIT_CODE } from "../limits.ts";
-import type { RequiredMountChecker } from "../mounts/required-mounts.ts";
 import {
   buildExecContext,
   type ExecContextOptions,
@@ -58,7 +57,6 @@ export interface ProcessDriverOptions
   readonly logger: Logger;
   /** Parent of the per-task directories. */
   readonly directory: string;
-  readonly requiredMounts?: Pick<RequiredMountChecker, "checkTask">;
 }
 
 const NEVER_STARTED: ProcessRecord = { pid: 0, identity: "", logWriters: [], ports: [], fault: "" };
@@ -101,7 +99,6 @@ export class ProcessDriver implements TaskDriver {
       throw new TaskError("No command specified: add one after the image name `process`");
     if (StopSignal && !this.#options.detached.isSignal(StopSignal))
       throw new TaskError(`Invalid signal: ${StopSignal}`);
-    await this.#options.requiredMounts?.checkTask(work.task, { needsEngine: false });
     if (work.run === undefined) await this.validate(work.task);
     // Build the execution context early to detect a missing secret or config. A supervised process
     // then waits for the data instead of failing at start.
@@ -248,8 +245,7 @@ export class ProcessDriver implements TaskDriver {
 
   /** Spawns the process and keeps it paused until its record has been written to disk. */
   async #launch(work: TaskAssignment): Promise<ProcessRecord> {
-    const { detached, taskFiles, requiredMounts } = this.#options;
-    await requiredMounts?.checkTask(work.task, { needsEngine: false });
+    const { detached, taskFiles } = this.#options;
     const id = getProcessId(work);
     const directory = this.#taskDirectory(id);
     let held: SuspendedProcess | undefined;

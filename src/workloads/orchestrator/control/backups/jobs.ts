@@ -13,6 +13,7 @@ import {
   shortenExplanation,
 } from "../../../../model/index.ts";
 import {
+  acceptData,
   BACKUP_LABELS,
   BACKUP_LEASE_MS,
   type BackupCompanion,
@@ -33,6 +34,7 @@ import {
   isAbsentFromNode,
   isHeldAfterFailedRestore,
   isVolumeHeld,
+  noteFoundData,
   parseBackupPolicy,
   RESTORE_HOLD_REASONS,
   type ServiceRow,
@@ -48,7 +50,6 @@ import type { Transaction } from "../transaction.ts";
 import { findCompanions, listPlacementWarnings } from "../volumes/companions.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { listVolumeServices, listVolumeTasks } from "../volumes/references.ts";
-import { listVolumeMounts } from "../volumes/required-mounts.ts";
 import { listHookTasks, locateHook } from "./hooks.ts";
 import { putRecovery } from "./recovery.ts";
 import { checkCanStartJob, releaseFailedRestore, requireVolume } from "./requests.ts";
@@ -108,8 +109,7 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
   const stopsTasks = job.kind === "backup" && parseBackupPolicy(row).stopsTasks;
   const stopped = stopsTasks ? listVolumeTasks(view, row).filter(isWorking) : [];
   const arriving = stopped.map((task) => toArrivingTask(view, task));
-  const needs = { arriving, requiredMounts: listVolumeMounts(view, row) };
-  return { volume: row, job, ...origin, series: series.id, hook, notBefore, ...needs };
+  return { volume: row, job, ...origin, series: series.id, hook, notBefore, arriving };
 }
 
 /**
@@ -238,10 +238,12 @@ function recordOutcome(
     ...(error !== undefined && encodeError(shorten(readReason(error, errorCode)))),
     ...(warnings.length > 0 && encodeWarnings(warnings.map(shorten))),
   };
-  const { job: _job, failures = 0, ...state } = row.backup ?? {};
   const hasFailed = error !== undefined;
   const isBackup = job.kind === "backup";
   const isRestored = !isBackup && !hasFailed;
+  const dataId = result.dataId?.slice(0, MAX_BACKUP_MESSAGE_LENGTH);
+  const identified = (isRestored ? acceptData : noteFoundData)(row, dataId, tx.now);
+  const { job: _job, failures = 0, ...state } = identified.backup ?? {};
   const { hold, ...released } = omitStoreMetadata(isRestored ? forgetDirectory(row) : row);
   const saved = { savedAt: tx.now, capturedAt: job.begunAt ?? tx.now };
   tx.put("volumes", {

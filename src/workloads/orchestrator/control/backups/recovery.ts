@@ -34,7 +34,7 @@ export function beginRecovery(
   if (task?.nodeId !== nodeId || task.desiredState !== "running") return WAIT;
   if (row.binding?.nodeId !== nodeId) return WAIT;
   if (!listVolumeTasks(view, row).some(({ id }) => id === taskId)) return { kind: "start" };
-  const { id = "", hook: recorded } = row.backup?.recovery ?? {};
+  const { id = "", hook: recorded, dataId, isAdopted } = row.backup?.recovery ?? {};
   if (recorded === undefined || row.hold !== undefined) return WAIT;
   const name = container ?? getContainerName(task.spec.ContainerSpec ?? {});
   const mounting = listMountingContainers(task, row);
@@ -45,8 +45,14 @@ export function beginRecovery(
   const hook = isRefused ? (findCurrentHook(tx, row) ?? recorded) : recorded;
   const error = findHookRefusal(view, task, BACKUP_LABELS.restore, hook);
   // The write also keeps a deposed leader from ordering a hook that has already run.
-  putRecovery(tx, row, error ? { id, error } : { id, hook, attempt: { taskId, at: tx.now } });
-  return error ? WAIT : { kind: "hook", id, hook };
+  const restore = { id, ...(dataId && { dataId }) };
+  const attempt = { taskId, at: tx.now };
+  putRecovery(
+    tx,
+    row,
+    error ? { ...restore, error } : { ...restore, hook, attempt, ...(isAdopted && { isAdopted }) },
+  );
+  return error ? WAIT : { kind: "hook", ...restore, hook };
 }
 
 /** If several services mount a volume, a container label can say which has the hook's programs. */
@@ -60,13 +66,19 @@ function isChosenForHook({ view }: Transaction, task: TaskRow, row: VolumeRow): 
 
 export function finishRecovery(
   tx: Transaction,
-  { nodeId, volumeId, id, failure }: ControlRequest<"Backup.FinishRecovery">,
+  { nodeId, volumeId, id, failure, hasOtherData }: ControlRequest<"Backup.FinishRecovery">,
 ): void {
   const row = tx.view.volumes.get(volumeId);
   const recovery = row?.backup?.recovery;
   if (row?.binding?.nodeId !== nodeId || recovery?.id !== id || recovery.hook === undefined) return;
-  const error = `its restore hook failed: ${failure?.slice(-MAX_BACKUP_MESSAGE_LENGTH)}`;
-  putRecovery(tx, row, failure === undefined ? undefined : { id, error });
+  const { dataId } = recovery;
+  // An adoption has accepted the files that are in place of the restored ones.
+  if (failure === undefined || (hasOtherData && recovery.isAdopted))
+    return putRecovery(tx, row, undefined);
+  const error = hasOtherData
+    ? "its files are not those that were restored, so its restore hook has not run"
+    : `its restore hook failed: ${failure.slice(-MAX_BACKUP_MESSAGE_LENGTH)}`;
+  putRecovery(tx, row, { id, error, ...(dataId && { dataId }) });
 }
 
 export function confirmRestore(
@@ -81,7 +93,9 @@ export function confirmRestore(
   if (!runsHook) return putRecovery(tx, row, undefined);
   const hook = findCurrentHook(tx, row);
   if (!hook) throw createPreconditionError(`${subject} has no label ${BACKUP_LABELS.restore}`);
-  putRecovery(tx, row, { id: generateSwarmId(tx.context.platform.random), hook });
+  const { dataId } = row.backup.recovery;
+  const id = generateSwarmId(tx.context.platform.random);
+  putRecovery(tx, row, { id, hook, ...(dataId && { dataId }) });
 }
 
 /** The labels of a mount reach its row only once a task has started, so services come first. */

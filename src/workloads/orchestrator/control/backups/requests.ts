@@ -67,6 +67,7 @@ export function requestBackupJob(
     ...(backupId && { backupId: checkBackupId(backupId) }),
     ...(holds && { holds }),
     ...(replaces && { replaces }),
+    ...(request.skipsSave && { skipsSave: true }),
     ...(request.needsOwnBackup && { needsOwnBackup: true }),
     ...(allowsEarlierNamespace && { allowsEarlierNamespace }),
     ...(isMove && previousNodeId && { previousNodeId }),

@@ -66,13 +66,6 @@ function checkComparisonOrder(spec: ServiceSpec): void {
   );
 }
 
-/** Warns if the container's labels declare the mount points, because nothing reads them there. */
-export function warnAboutMisplacedMounts({ Labels, TaskTemplate }: ServiceSpec): readonly string[] {
-  const label = SERVICE_OPTION_LABELS.requiredMounts;
-  if (label in Labels || TaskTemplate.ContainerSpec?.Labels?.[label] === undefined) return [];
-  return [`Label ${label} has no effect on a container; move it to the service, or deploy.labels`];
-}
-
 /** Returns a warning for each path that looks like several routes with a wrong separator. */
 function warnAboutJoinedRoutes(labels: Labels): readonly string[] {
   return parseRoutesFromLabels(labels)

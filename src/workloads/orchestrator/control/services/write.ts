@@ -40,7 +40,7 @@ import {
   mapContainers,
 } from "./dependencies.ts";
 import { warnAboutUncheckedKeyLabels } from "./key-access.ts";
-import { checkLabels, warnAboutMisplacedMounts, warnAboutMissingRouteSecrets } from "./labels.ts";
+import { checkLabels, warnAboutMissingRouteSecrets } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 
 /** Maximum number of containers that one request warns of. */
@@ -59,7 +59,6 @@ export function validateService(
   checkServiceSpec(spec);
   const warnings = [
     ...checkLabels(spec, tx.now, stored?.spec.Labels),
-    ...warnAboutMisplacedMounts(spec),
     ...warnAboutMissingRouteSecrets(view, spec),
     ...warnAboutUncheckedKeyLabels(spec),
     ...checkAutoscaling(view, spec),

@@ -15,29 +15,29 @@ import {
   mayReplaceVolume,
   type NodeRow,
   normalizeMountPath,
-  parseDiskRecord,
   protectStaleCopies,
   type ServiceRow,
   toVolumeNodeRef,
   type VolumeChange,
+  type VolumeRecovery,
   type VolumeRow,
+  withRecovery,
 } from "../../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import {
   bindSlots,
   chooseAdoptingSlot,
-  isTaskLive,
   needsScheduling,
   omitStoreMetadata,
 } from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { findNode, getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
+import { adoptDirectory, listUnpinnedUsers } from "./adopt-directory.ts";
 import { findCompanionNode, findCompanions, listPlacementWarnings } from "./companions.ts";
 import { rebindVolumes } from "./rebind.ts";
 import { checkVolumeIsIdle, findVolume, findVolumeOnNode, isDataMissing } from "./references.ts";
 import { describeVolumeUse } from "./remove.ts";
-import { adoptMount, listDeclaringServices } from "./required-mounts.ts";
 
 type AdoptRequest = ControlRequest<"Volume.Adopt">;
 
@@ -47,7 +47,7 @@ export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly V
   if (request.from !== undefined && (request.targets.length !== 1 || request.empty === true))
     throw createBadRequestError("--from needs exactly one volume, and excludes --empty");
   const changes = request.targets.map(
-    (target) => adoptMountPoint(tx, target, request) ?? adoptVolume(tx, target, request),
+    (target) => adoptUnpinned(tx, target, request) ?? adoptVolume(tx, target, request),
   );
   // Check last, because one request can give all volumes of a task a new node.
   return changes.map((change) => {
@@ -58,8 +58,8 @@ export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly V
   });
 }
 
-/** Returns `undefined` unless a service declares the target as a mount point. */
-function adoptMountPoint(
+/** Returns `undefined` unless the target is the source of a bind mount that does not pin. */
+function adoptUnpinned(
   tx: Transaction,
   target: string,
   request: AdoptRequest,
@@ -67,30 +67,25 @@ function adoptMountPoint(
   if (!target.startsWith("/") || request.from !== undefined) return undefined;
   const { view } = tx;
   const [, path = target, hostname] = /^(.+)@([^@/]+)$/.exec(target) ?? [];
-  const point = normalizeMountPath(path);
-  const services = listDeclaringServices(view, point);
-  if (services.length === 0) return undefined;
-  const rows = findVolumes(view, point);
-  const tasks = services.flatMap(({ id }) => view.tasksOfService(id)).filter(isTaskLive);
-  const nodeIds = [...tasks, ...rows.flatMap(({ binding }) => binding ?? [])].flatMap(
+  const source = normalizeMountPath(path);
+  const users = listUnpinnedUsers(view, source);
+  if (users === undefined) return undefined;
+  const rows = findVolumes(view, source);
+  const nodeIds = [...users, ...rows.flatMap(({ binding }) => binding ?? [])].flatMap(
     ({ nodeId }) => nodeId || [],
   );
   const chosen = request.node ?? hostname ?? (new Set(nodeIds).size === 1 ? nodeIds[0] : undefined);
   if (chosen === undefined)
-    throw createBadRequestError(`choose the node of the mount point ${point} with --node`);
+    throw createBadRequestError(`choose the node of the directory ${source} with --node`);
   const node = findNode(view, chosen);
-  const isEmpty = request.empty === true;
-  adoptMount(tx, point, node, isEmpty);
+  adoptDirectory(tx, source, node, users);
   // The path can also be a volume's directory. Only `--node` takes that volume from another node.
   const isChoice = request.node !== undefined;
   if (rows.some(({ binding }) => isChoice || binding?.nodeId === node.id))
-    return adoptVolume(tx, point, { ...request, node: node.id });
-  if (isChoice && listWaitingSlots(tx.view, point, node).length > 0)
-    return adoptVolume(tx, point, request);
-  const warnings = [
-    `if a disk is missing at ${point}, mounting it later hides everything that is written until then, so stop the service and copy those files first`,
-  ];
-  return { name: point, node: getNodeHostname(node), ...(isEmpty && { warnings }) };
+    return adoptVolume(tx, source, { ...request, node: node.id });
+  if (isChoice && listWaitingSlots(tx.view, source, node).length > 0)
+    return adoptVolume(tx, source, request);
+  return { name: source, node: getNodeHostname(node) };
 }
 
 function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): VolumeChange {
@@ -113,7 +108,8 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   const from =
     request.empty === true ? undefined : (request.from ?? findClaimCopy(tx.view, row, node));
   const adopted = from === undefined ? row : withLocalName(tx.view, row, from);
-  checkVolumeIsIdle(row, tx.now);
+  const recovery = row.binding?.nodeId === node.id ? findBoundHook(row) : undefined;
+  checkVolumeIsIdle(recovery ? withRecovery(row, undefined) : row, tx.now);
   checkCopy(tx.view, adopted, node, request.empty === true);
   removeSupersededRow(tx, adopted, node);
   // Rebinding on the same node replaces the tasks that wait for the data under its previous name.
@@ -126,10 +122,7 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
     tx.put("volumes", { ...omitStoreMetadata(adopted), binding });
   }
   const rebound = tx.view.volumes.get(row.id) ?? adopted;
-  // Keep the directory ID when adopting a copy on another node, so that an absent directory counts
-  // as missing data.
-  const expectsFiles = request.empty !== true && row.binding?.nodeId !== node.id;
-  const stored = expectsFiles ? rebound : forgetDirectory(rebound);
+  const stored = forgetDirectory(rebound);
   // The backups were made of other data, so new ones must not expire them.
   const {
     data: _data,
@@ -138,19 +131,24 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   } = omitStoreMetadata(request.empty === true ? protectStaleCopies(stored) : stored);
   // Docker may delete a volume that no workload has claimed yet.
   const data = row.service === "" && !isChoice ? "removable" : "required";
-  tx.put("volumes", request.empty === true ? bound : { ...bound, spec: adopted.spec, data });
-  const warnings = request.empty === true ? listHiddenWriteWarnings(row, node) : [];
-  const change = { name: getVolumeDisplayName(adopted), node: getNodeHostname(node) };
-  return warnings.length === 0 ? change : { ...change, warnings };
+  const isSameCopy = row.binding?.nodeId === node.id && from === undefined && !request.empty;
+  const foundId = isSameCopy ? row.backup?.data?.foundId : undefined;
+  const backup = {
+    ...(foundId && { data: { id: foundId, since: tx.now } }),
+    ...(recovery && { recovery: { ...recovery, isAdopted: true } }),
+  };
+  tx.put("volumes", {
+    ...bound,
+    ...(request.empty !== true && { spec: adopted.spec, data }),
+    ...((foundId ?? recovery) && { backup }),
+  });
+  return { name: getVolumeDisplayName(adopted), node: getNodeHostname(node) };
 }
 
-/** Warns that the disk which a volume is about to do without must not simply be mounted again. */
-function listHiddenWriteWarnings(row: VolumeRow, node: NodeRow): readonly string[] {
-  const mountPoint = parseDiskRecord(row) ?? "/";
-  if (mountPoint === "/" || row.binding?.nodeId !== node.id) return [];
-  return [
-    `${getVolumeDisplayName(row)} was on the disk at ${mountPoint}; if that disk is missing, mounting it later hides everything that is written until then, so stop the service and copy those files first`,
-  ];
+/** Returns a pending restore hook that runs only on its own files, and so can outlast an adoption. */
+function findBoundHook({ backup }: VolumeRow): VolumeRecovery | undefined {
+  const { recovery, job } = backup ?? {};
+  return recovery?.hook && recovery.dataId && job === undefined ? recovery : undefined;
 }
 
 function hasSubstitute(view: WorkloadStateView, name: string, { inventory }: NodeRow): boolean {
@@ -185,7 +183,8 @@ function chooseNode(
   const { view } = tx;
   if (node !== undefined) return findNode(view, node);
   const current = others.length === 0 ? view.nodes.get(row?.binding?.nodeId ?? "") : undefined;
-  if (empty === true && current !== undefined) return current;
+  const namesNode = target.endsWith(`@${row?.binding?.hostname}`);
+  if ((empty === true || namesNode) && current !== undefined) return current;
   if (empty === true && row !== undefined && others.length === 0) {
     const shared = findCompanionNode(tx, findCompanions(view, row));
     if (shared !== undefined) return shared;

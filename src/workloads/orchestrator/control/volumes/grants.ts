@@ -1,17 +1,9 @@
 // Decides whether a node may create a volume, and records each volume before its first use.
 
 import { KvorumError } from "../../../../lib/util/errors.ts";
-import {
-  encodeMessage,
-  joinExplanations,
-  labelUpkeep,
-  NEUTRAL_WRITE,
-  readMessage,
-  SAFE_TO_REPEAT,
-} from "../../../../model/index.ts";
+import { labelUpkeep, NEUTRAL_WRITE, SAFE_TO_REPEAT } from "../../../../model/index.ts";
 import {
   addVolumeSlot,
-  explainDiskChange,
   formatVolumeReference,
   generateSwarmId,
   getVolumeDisplayName,
@@ -21,11 +13,13 @@ import {
   isSameMachine,
   listSlotStorage,
   type NodeRow,
+  noteFoundData,
   pinsSlots,
   type ServiceRow,
   type SlotStorage,
   type TaskRow,
   toVolumeNodeRef,
+  type VolumeDataReport,
   type VolumeDirectoryReport,
   type VolumeRequest,
   type VolumeRow,
@@ -35,7 +29,7 @@ import type { OrchestratorContext } from "../../../../server/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { buildSlotRecord, omitStoreMetadata, shouldTaskRun } from "../../plan/index.ts";
 import { runTransaction, type Transaction } from "../transaction.ts";
-import { findVolumeOnNode, listVolumeTasks } from "./references.ts";
+import { findVolumeOnNode } from "./references.ts";
 
 /** A record ends with a path, which Linux limits to 4,096 bytes. */
 const MAX_DIRECTORY_ID_LENGTH = 4_200;
@@ -77,7 +71,7 @@ export async function judgeVolumeRequest(
   });
 }
 
-/** Records a volume's disk unless the report is outdated, and notes hidden files for `why`. */
+/** Records a volume's disk, unless the report is outdated. */
 export async function recordVolumeDirectory(
   context: OrchestratorContext,
   nodeId: string,
@@ -90,20 +84,24 @@ export async function recordVolumeDirectory(
     tx.label = () => NEUTRAL_WRITE;
     const row = tx.view.volumes.get(volumeId);
     if (row?.binding?.nodeId !== nodeId || row.data !== "required") return;
-    const recorded = { ...row, directoryId };
-    tx.put("volumes", omitStoreMetadata(recorded));
-    const warning = explainDiskChange(row, recorded);
-    if (warning === undefined) return;
-    for (const task of listVolumeTasks(tx.view, row)) {
-      const earlier = readMessage(task.reason);
-      const isNoted = (earlier?.Parts ?? [earlier]).some(
-        (part) =>
-          part?.Code === warning.Code && part.Params?.["volume"] === warning.Params?.["volume"],
-      );
-      if (task.reason?.kind !== "placed" || isNoted) continue;
-      const reason = { ...task.reason, ...encodeMessage(joinExplanations([earlier, warning])) };
-      tx.put("tasks", { ...omitStoreMetadata(task), reason });
-    }
+    tx.put("volumes", { ...omitStoreMetadata(row), directoryId });
+  });
+}
+
+/** Records the ID of a volume's data, unless it may have been replaced since the node read it. */
+export async function recordVolumeData(
+  context: OrchestratorContext,
+  nodeId: string,
+  { volumeId, acceptedId, dataId }: VolumeDataReport,
+): Promise<void> {
+  if (dataId.length > MAX_DIRECTORY_ID_LENGTH)
+    throw new KvorumError("bad-request", "the data ID is too long");
+  await runTransaction(context, SAFE_TO_REPEAT, undefined, (tx) => {
+    tx.isForClient = false;
+    tx.label = () => NEUTRAL_WRITE;
+    const row = tx.view.volumes.get(volumeId);
+    if (row?.binding?.nodeId !== nodeId || row.backup?.data?.id !== acceptedId) return;
+    tx.put("volumes", omitStoreMetadata(noteFoundData(row, dataId, tx.now)));
   });
 }
 

@@ -44,8 +44,8 @@ export function rebindVolumes(
       ...rest,
       binding,
       data: "required",
-      // Keeping the old ID makes the new node refuse a missing directory. A move needs no such
-      // check, because it has verified its copy.
+      // The old record makes the new node wait for a restore or an adoption. A move has verified
+      // its copy.
       ...(!isMove && row.directoryId && { directoryId: row.directoryId }),
       generation: (row.generation ?? 0) + 1,
       ...(copies.length > 0 && { staleCopies: copies }),

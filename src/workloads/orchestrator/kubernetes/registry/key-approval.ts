@@ -28,7 +28,7 @@ import { omitStoreMetadata } from "../../plan/index.ts";
 import type { RegistryContext } from "./context.ts";
 
 /** The path of each kind's pod. `findPodSpec` needs an object that has been validated. */
-export const POD_PATHS: ReadonlyMap<string, string> = new Map([
+const POD_PATHS: ReadonlyMap<string, string> = new Map([
   ["Pod", ""],
   ["CronJob", "spec.jobTemplate.spec.template."],
   ...["DaemonSet", "Deployment", "Job", "ReplicaSet", "ReplicationController", "StatefulSet"].map(
@@ -104,7 +104,7 @@ export function listKeyAccessWarnings(object: AnyKubeObject): readonly string[] 
   ];
 }
 
-export function getAnnotations(object: AnyKubeObject | undefined, podPath: string): Labels {
+function getAnnotations(object: AnyKubeObject | undefined, podPath: string): Labels {
   // The cast is safe because the schema has checked the type of every field.
   return toObjectOrEmpty(getNestedField(object, `${podPath}metadata.annotations`)) as Labels;
 }

@@ -33,7 +33,6 @@ import { writeCustomObject } from "./custom-objects.ts";
 import { commitDeletion, type DeleteRequest } from "./delete.ts";
 import { listKeyAccessWarnings } from "./key-approval.ts";
 import { listPodSecurityWarnings } from "./pod-security.ts";
-import { listRequiredMountWarnings } from "./required-mounts.ts";
 import { ObjectCodec } from "./review-codec.ts";
 import {
   checkPreconditions,
@@ -113,7 +112,6 @@ export async function writeObject(
       ...(result.object.kind === "Ingress" ? listClassWarnings(view, result.object) : []),
       ...listImageWarnings(result.object, row?.object),
       ...listKeyAccessWarnings(result.object),
-      ...listRequiredMountWarnings(result.object),
     );
   return warnings.length === 0 ? result : { ...result, warnings };
 }

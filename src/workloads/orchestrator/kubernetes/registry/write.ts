@@ -55,7 +55,6 @@ import {
   withStatusMetadata,
 } from "./prepare.ts";
 import { findMissingPrivilege, withAddressTrust, withNameSuffixMark } from "./privileges.ts";
-import { checkRequiredMounts } from "./required-mounts.ts";
 import { validateObject } from "./validation/index.ts";
 
 export type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
@@ -101,7 +100,6 @@ export function planWrite(
     if (prepared === updated && !changesOperatorLimit(view, updated, before))
       return planUpdate(updated, seen, row);
   } else prepared = prepareUpdate(input, before);
-  checkRequiredMounts(prepared, before);
   // This precedes validation, because a replaced Job must have the same template as before.
   const approved = approveKeyAccess(context, view, { object: prepared, before, privileges });
   const allocated =

@@ -7,7 +7,6 @@ import {
 } from "../../../../model/kubernetes/index.ts";
 import {
   generateSwarmId,
-  SERVICE_OPTION_LABELS,
   type ServiceRow,
   type ServiceSpec,
   type TaskRow,
@@ -105,11 +104,9 @@ function* buildServiceSpec(
   row: ServiceRow | undefined,
 ): Steps<ServiceSpec | undefined> {
   const { object, pod, service } = workload;
-  const label = SERVICE_OPTION_LABELS.requiredMounts;
-  const mountPoints = pod.template.metadata?.annotations?.[label];
   const header = {
     Name: row?.spec.Name ?? chooseServiceName(pass, object),
-    Labels: mountPoints === undefined ? {} : { [label]: mountPoints },
+    Labels: {},
     Namespace: pass.namespace,
     Owner: toObjectOwner(object),
     ...service,

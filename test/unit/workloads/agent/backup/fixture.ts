@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
-import { explain, type RpcBackend } from "../../../../../src/model/index.ts";
+import type { RpcBackend } from "../../../../../src/model/index.ts";
 import type {
   ControlMethod,
   Labels,
@@ -12,10 +12,17 @@ import type {
   StoredBackup,
   VolumeRow,
 } from "../../../../../src/model/workload/index.ts";
-import { VolumeBackupRunner } from "../../../../../src/workloads/agent/backup/index.ts";
+import {
+  RecoveryGate,
+  VolumeBackupRunner,
+} from "../../../../../src/workloads/agent/backup/index.ts";
 import type { JobContext } from "../../../../../src/workloads/agent/backup/volume-jobs.ts";
-import { TaskError } from "../../../../../src/workloads/agent/tasks/errors.ts";
-import { listRows } from "../../../../../src/workloads/orchestrator/control/index.ts";
+import type { TaskError } from "../../../../../src/workloads/agent/tasks/errors.ts";
+import {
+  listRows,
+  recordVolumeData,
+} from "../../../../../src/workloads/orchestrator/control/index.ts";
+import { listVolumeTasks } from "../../../../../src/workloads/orchestrator/control/volumes/references.ts";
 import { summarizeBackups } from "../../../../../src/workloads/orchestrator/overview/backups.ts";
 import { omitStoreMetadata } from "../../../../../src/workloads/orchestrator/plan/index.ts";
 import { VolumeSwarm, volume } from "../../orchestrator/support/volume-swarm.ts";
@@ -32,22 +39,23 @@ export class Fixture implements AsyncDisposable {
   onList = (): Promise<void> => Promise.resolve();
   /** Called after a restore has replaced the files. */
   onCommit = (_signal: AbortSignal): Promise<void> => Promise.resolve();
+  /** Called before a backup is saved, to make it fail. */
+  onSave = (): Promise<void> => Promise.resolve();
   onPrefetch = async (): Promise<void> => undefined;
   totalBytes = 2 ** 20;
   spareBytes = 2 ** 30;
   hookFailure: string | undefined;
-  /** The data ID that the worker finds. */
-  dataId: string | undefined;
+  /** The data IDs that the worker finds, by the name of their volume. */
+  readonly dataIds = new Map<string, string>();
   /** The result of comparing the volume with its record. */
   missingData: TaskError | undefined;
-  /** A mount point at which nothing is mounted. */
-  unmounted = "";
   onHook = (): void => undefined;
   isLocked = false;
   isConsistent = true;
   hasUnreadableBackup = false;
   #agent = new Scope();
   #runner: VolumeBackupRunner | undefined;
+  #gate: RecoveryGate | undefined;
   #engineLabels: Labels = {};
 
   constructor(swarm: VolumeSwarm) {
@@ -88,16 +96,22 @@ export class Fixture implements AsyncDisposable {
       if (scope.closed) throw new KvorumError("unavailable", "crashed");
       return { value: await swarm.control(method, request) };
     };
+    const backend = { call } as unknown as RpcBackend;
+    const volumes = this.#createVolumes(scope);
+    const { platform, logger } = swarm.context;
+    const listRecovering = () => (this.row.backup?.recovery ? [this.row] : []);
+    const { clock } = platform;
+    this.#gate = new RecoveryGate({ nodeId, backend, volumes, clock, logger, listRecovering });
     this.#runner = new VolumeBackupRunner(scope, {
       jobs: swarm.context.platform.jobs,
       ...{ nodeId, nodeName: this.host, retain: 3, logger: swarm.context.logger },
       platform: swarm.context.platform,
-      backend: { call } as unknown as RpcBackend,
+      backend,
       repository: this.#createRepository(),
-      volumes: this.#createVolumes(scope),
+      volumes,
       refreshInventory: async () => undefined,
-      findMissingData: async (_volume, _signal, points = []) =>
-        points.includes(this.unmounted) ? new TaskError(UNMOUNTED) : this.missingData,
+      findMissingData: async () => this.missingData,
+      reportData: (report) => recordVolumeData(swarm.context, nodeId, report),
       prefetch: () => this.onPrefetch(),
       runHook: async () => {
         this.onHook();
@@ -125,6 +139,26 @@ export class Fixture implements AsyncDisposable {
     await this.swarm.control("Backup.Request", { volumeId: this.row.id, kind, ...more });
     await this.run(1_000);
     return this.row.backup?.outcome?.error;
+  }
+
+  /** Takes the volume's task through the steps around a start, and returns the hooks that ran. */
+  async startTask(): Promise<readonly string[]> {
+    const [task = assert.fail("no task")] = listVolumeTasks(this.swarm.view, this.row);
+    const hooks: string[] = [];
+    const runHook = async (_volumeId: string, hook: string) => void hooks.push(hook);
+    const stop = new AbortController();
+    const started = this.#gate
+      ?.admit({ taskId: task.id, container: undefined, runHook }, stop.signal)
+      .then(() => this.#runner?.noteStart(task));
+    await this.run(4_000);
+    stop.abort();
+    await started?.catch((error: unknown) => assert.equal(error, stop.signal.reason));
+    return hooks;
+  }
+
+  async adopt(): Promise<void> {
+    await this.swarm.control("Volume.Adopt", { targets: ["data"], node: this.host });
+    await this.run(500);
   }
 
   /** Restores a snapshot after the volume's machine has been replaced by an empty one. */
@@ -161,7 +195,8 @@ export class Fixture implements AsyncDisposable {
         if (this.hasUnreadableBackup) onIncomplete?.("unreadable");
         return backups;
       },
-      async save(description, produce) {
+      save: async (description, produce) => {
+        await this.onSave();
         let data = "";
         await produce(async (archive) => {
           data = String(await buffer(archive));
@@ -193,19 +228,22 @@ export class Fixture implements AsyncDisposable {
         await this.onTransfer(signal);
         return { warnings: [], isConsistent: this.isConsistent };
       },
-      stageArchive: async (_name, archive, { signal }) => {
+      stageArchive: async (_name, archive, { id, signal }) => {
         await this.onTransfer(signal);
         staged = String(await buffer(archive));
-        return { warnings: [], isConsistent: this.isConsistent };
+        return { warnings: [], isConsistent: this.isConsistent, dataId: id };
       },
       run: async (name, job, signal, onProgress) => {
         const { kind } = job;
         if (agent.closed) throw new KvorumError("unavailable", "crashed");
         if (kind === "identify") {
-          this.dataId ??= job.newId;
-          onProgress?.({ dataId: this.dataId, totalBytes: this.totalBytes });
+          if (!this.dataIds.has(name)) this.dataIds.set(name, job.newId);
+          onProgress?.({ dataId: this.dataIds.get(name), totalBytes: this.totalBytes });
         }
         if (kind === "measure") onProgress?.({ spareBytes: this.spareBytes });
+        if (kind === "verify" && job.dataId === this.dataIds.get(name))
+          onProgress?.({ dataId: job.dataId });
+        if (kind === "commit") this.dataIds.set(name, job.id);
         if (kind === "commit") disk.set(name, { labels: {}, markers: new Map(JSON.parse(staged)) });
         if (kind === "commit") await this.onCommit(signal);
         onProgress?.({ isEmpty: disk.get(name)?.markers.size === 0 });
@@ -218,8 +256,6 @@ export class Fixture implements AsyncDisposable {
 async function* toStream(text: string): AsyncGenerator<Uint8Array> {
   yield Buffer.from(text);
 }
-
-const UNMOUNTED = explain("mount-missing", { text: "/srv", node: "h1", label: "the label" });
 
 export const fail = (): Promise<void> =>
   Promise.reject(new KvorumError("unavailable", "no repository"));

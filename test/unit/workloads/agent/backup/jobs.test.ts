@@ -21,7 +21,6 @@ import {
   VolumeSwarm,
   volume,
 } from "../../orchestrator/support/volume-swarm.ts";
-import { explain } from "../../orchestrator/support/workloads.ts";
 import { Fixture, fail, hang } from "./fixture.ts";
 
 const STOP = { "kvorum.backup": "1h", "kvorum.backup.stop": "true" };
@@ -65,9 +64,11 @@ describe("the volumes of one task [slow]", () => {
   async function runJobs(fixture: Fixture, kind: string, names = ALL, failing = 0, more = {}) {
     const { swarm } = fixture;
     let transfers = 0;
+    // Saving the replaced files is one more transfer of each restore.
+    const failingTransfer = kind === "restore" ? 2 * failing - 1 : failing;
     fixture.onTransfer = async () => {
       swarm.counts.clear();
-      if (++transfers === failing) await fail();
+      if (++transfers === failingTransfer) await fail();
     };
     const ids = names.map((name) => findVolume(swarm.view, name).id);
     for (const volumeId of ids)
@@ -96,7 +97,7 @@ describe("the volumes of one task [slow]", () => {
     assert.match(String(wal?.warnings), /also use data, whose data is from another moment/);
     await runJobs(fixture, "backup", ["data"]);
     const [data] = await runJobs(fixture, "restore", ["data"]);
-    assert.equal(data?.backupId, "0003");
+    assert.equal(data?.backupId, "0004");
     assert.match(String(data?.warnings), /also use wal, which has no backup that is known/);
   });
 
@@ -179,7 +180,7 @@ describe("the volumes of one task [slow]", () => {
     const outcomes = await runJobs(fixture, "restore", ALL, 3);
     const failed = ALL[outcomes.findIndex(({ error }) => error)] ?? assert.fail();
     await fixture.skip(3_700_000);
-    assert.equal(fixture.backups.length, 3);
+    assert.equal(fixture.backups.filter(({ origin }) => origin !== "replaced").length, 3);
     assert.doesNotMatch(JSON.stringify(await runJobs(fixture, "restore", [failed])), /also use/);
   });
 
@@ -399,68 +400,6 @@ describe("a volume with an empty directory in place of its data", () => {
     assert.match((await fixture.request("backup")) ?? "", /not mounted/);
     assert.equal(fixture.backups.length, 1);
   });
-
-  it("is not backed up while a mount that its service declares is missing", async () => {
-    await using fixture = await Fixture.create(STOP);
-    const labels = { "kvorum.volumes.mounts": "/srv" };
-    await fixture.swarm.deploy("db", { labels, mounts: [volume("data")] });
-    fixture.unmounted = "/srv";
-    assert.match((await fixture.request("backup")) ?? "", /^nothing is mounted/);
-    assert.deepEqual(fixture.backups, []);
-  });
-
-  it("is not restored while a mount that its service declares is missing", async () => {
-    await using fixture = await Fixture.create(STOP);
-    const labels = { "kvorum.volumes.mounts": "/srv" };
-    await fixture.swarm.deploy("db", { labels, mounts: [volume("data")] });
-    assert.equal(await fixture.request("backup"), undefined);
-    await fixture.replaceMachine();
-    fixture.unmounted = "/srv";
-    assert.match((await fixture.request("restore")) ?? "", /^nothing is mounted/);
-    const [service] = listRows(fixture.swarm.view.services);
-    assert.match(
-      explain(fixture.swarm, service?.id ?? ""),
-      /is missing on node.*mount the original one/s,
-    );
-  });
-
-  it("counts as empty even if its hook would write to it", async () => {
-    await using fixture = await Fixture.create({ "kvorum.backup.hook": "dump" });
-    await fixture.request("backup");
-    fixture.totalBytes = 0;
-    fixture.onHook = () => {
-      fixture.totalBytes = 4096;
-    };
-    assert.match((await fixture.request("backup")) ?? "", /the volume is empty/);
-    assert.deepEqual([fixture.backups.length, fixture.totalBytes], [1, 0]);
-  });
-
-  it("is backed up with a warning if a program has filled a new directory", async () => {
-    await using fixture = await Fixture.create(STOP);
-    for (const [dataId, warns] of [
-      ["old", false],
-      ["new", true],
-      ["new", false],
-    ] as const) {
-      fixture.dataId = dataId;
-      assert.equal(await fixture.request("backup"), undefined);
-      const warnings = String(fixture.row.backup?.outcome?.warnings);
-      assert.equal(/replaced since backup 0000 .* started empty/.test(warnings), warns);
-    }
-  });
-
-  it("is backed up only after adopt, with a warning, even if the agent cannot see it", async () => {
-    await using fixture = await Fixture.create(STOP);
-    await fixture.request("backup");
-    fixture.totalBytes = 0;
-    assert.match((await fixture.request("backup")) ?? "", /is empty.*adopt --node h\d data$/);
-    assert.equal(fixture.backups.length, 1);
-    await fixture.swarm.control("Volume.Adopt", { targets: ["data"], node: fixture.host });
-    for (const warns of [true, false]) {
-      assert.equal(await fixture.request("backup"), undefined);
-      assert.equal(/is empty/.test(String(fixture.row.backup?.outcome?.warnings)), warns);
-    }
-  });
 });
 
 describe("a restore of the newest backup", () => {
@@ -473,23 +412,6 @@ describe("a restore of the newest backup", () => {
     await fixture.request("restore", { replaces: true });
     const [, time = ""] = /, (\S+Z)\)/.exec(String(fixture.row.backup?.outcome?.warnings)) ?? [];
     assert.equal(Date.parse(time), capturedAt);
-  });
-});
-
-describe("a volume that starts over without the leader's knowledge", () => {
-  it("gets a new series, which continues after a restart", async () => {
-    await using fixture = await Fixture.create(STOP);
-    await fixture.request("backup");
-    fixture.dataId = undefined;
-    await fixture.request("backup");
-    await fixture.startAgent();
-    await fixture.request("backup");
-    const series = fixture.backups.map((backup) => backup.series);
-    assert.deepEqual(
-      series.map((one) => series.indexOf(one)),
-      [0, 1, 1],
-    );
-    assert.match((await fixture.request("restore", { replaces: true })) ?? "", /started over/);
   });
 });
 
@@ -541,15 +463,9 @@ describe("a volume on a new machine", () => {
     await fixture.run(500);
     await fixture.request("backup");
     assert.equal(new Set(fixture.backups.map(({ series }) => series)).size, 2);
-    assert.match(
-      (await fixture.request("restore", { replaces: true })) ?? "",
-      /started over.* --backup: \w+ \(.+\), \w+ \(/,
-    );
     await fixture.replaceMachine();
     assert.equal(await fixture.request("restore", { needsOwnBackup: true }), undefined);
-    const { backupId, warnings } = fixture.row.backup?.outcome ?? {};
-    assert.equal(backupId, "0001");
-    assert.match(warnings?.[0] ?? "", /For its earlier data, .* --backup: 0000 /);
+    assert.equal(fixture.row.backup?.outcome?.backupId, "0001");
   });
 });
 
@@ -586,7 +502,8 @@ describe("a restore", () => {
     swarm.context.getRecoveryEpoch = () => "c.1.a";
     await fixture.request("backup");
     await fixture.request("backup");
-    assert.deepEqual(listExpiredBackups(backups, swarm.clock.wall()), [backups[1]]);
+    const periods = { retainDays: 0, retainMonths: 0 };
+    assert.deepEqual(listExpiredBackups(backups, swarm.clock.wall(), periods), [backups[1]]);
     swarm.context.getRecoveryEpoch = () => undefined;
     await fixture.replaceMachine();
     await fixture.request("restore");
@@ -651,6 +568,24 @@ describe("a restore", () => {
     assert.equal(fixture.swarm.hosts("db"), "");
     assert.equal(await fixture.request("restore"), undefined);
     assert.match(fixture.row.backup?.outcome?.warnings?.[0] ?? "", /another volume that had its/);
+  });
+
+  it("asks for a choice if several other volumes had its name", async () => {
+    await using fixture = await Fixture.create(STOP);
+    for (const _ of ["first", "second"]) await fixture.request("backup");
+    for (const backup of fixture.backups) Object.assign(backup, { volumeId: backup.id });
+    await fixture.replaceMachine();
+    assert.match((await fixture.request("restore")) ?? "", /several .* --backup: 0001 .*, 0000 /);
+  });
+
+  it("takes the backup of data that was restored after the snapshot", async () => {
+    await using fixture = await Fixture.create(STOP);
+    fixture.onTransfer = async () => fixture.swarm.counts.clear();
+    await fixture.request("backup");
+    const [own = assert.fail()] = fixture.backups;
+    fixture.backups.push({ ...own, id: "0001", dataId: "later", time: own.time + 60_000 });
+    await fixture.request("restore", { replaces: true });
+    assert.equal(fixture.row.backup?.outcome?.backupId, "0001");
   });
 
   it("names the backup of a deleted volume after restoring its successor's own", async () => {

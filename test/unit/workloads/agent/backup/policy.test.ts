@@ -8,12 +8,11 @@ import {
   type StoredBackup,
   type VolumeRow,
 } from "../../../../../src/model/workload/index.ts";
-import {
-  chooseSeries,
-  listExpiredBackups,
-} from "../../../../../src/workloads/agent/backup/retention.ts";
+import { listExpiredBackups } from "../../../../../src/workloads/agent/backup/retention.ts";
 
 const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const NO_PERIODS = { retainDays: 0, retainMonths: 0 };
 
 function getAttemptTime(labels: Labels, backup: VolumeRow["backup"] = {}): number {
   const metadata = { id: "v", createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 };
@@ -56,7 +55,8 @@ describe("a backup schedule", () => {
 });
 
 describe("backup retention", () => {
-  const expire = (backups: StoredBackup[]): string => listIds(listExpiredBackups(backups, 100));
+  const expire = (backups: StoredBackup[]): string =>
+    listIds(listExpiredBackups(backups, 100, NO_PERIODS));
 
   it("follows the newest backup of each series", () => {
     const old = [1, 2, 3].map((time) => createBackup(time));
@@ -81,36 +81,49 @@ describe("backup retention", () => {
   });
 });
 
-describe("a backup series", () => {
-  /** Saves a backup for each data ID ("-" is none), and returns the IDs of those that are kept. */
-  function listKept(dataIds: string, clusterIds = ""): string {
+describe("the older backups of a volume", () => {
+  /** Saves the backups in turn, each followed by an expiry, and returns those that remain. */
+  function listKept(backups: readonly StoredBackup[], periods = NO_PERIODS): StoredBackup[] {
     let stored: StoredBackup[] = [];
-    for (const [time, dataId] of [...dataIds].entries()) {
-      const clusterId = clusterIds[time] ?? "c";
-      const next = createBackup(time, { retain: 1, clusterId, ...(dataId !== "-" && { dataId }) });
-      stored.push({ ...next, series: chooseSeries(stored, next) });
-      const expired = listExpiredBackups(stored, 100);
-      stored = stored.filter((backup) => !expired.includes(backup));
+    for (const backup of backups) {
+      const expired = listExpiredBackups([...stored, backup], backup.time, periods);
+      stored = [...stored, backup].filter((one) => !expired.includes(one));
     }
-    return listIds(stored);
+    return stored;
   }
 
-  it("expires separately in each cluster that has the data", () => {
-    assert.equal(listKept("aaaa", "xxyy"), "1,3");
-    assert.equal(listKept("aaaa", "xyxy"), "2,3");
+  it("are the first of each recent day and month", () => {
+    const times = Array.from({ length: 200 }, (_, at) => (at * DAY_MS) / 2);
+    const backups = times.map((time) => createBackup(time, { retain: 1 }));
+    const kept = listKept(backups, { retainDays: 2, retainMonths: 3 });
+    assert.deepEqual(
+      kept.map(({ time }) => new Date(time).toISOString().slice(5, 13)),
+      ["02-01T00", "03-01T00", "04-01T00", "04-09T00", "04-10T00", "04-10T12"],
+    );
   });
 
-  it("is not continued by other or unidentified data", () => {
-    assert.equal(listKept("aabb--"), "1,3,5");
+  it("include the last of each data ID, in each cluster", () => {
+    const create = (dataIds: string, clusterIds: string) =>
+      [...dataIds].map((dataId, time) =>
+        createBackup(time, { retain: 1, dataId, clusterId: clusterIds[time] ?? "" }),
+      );
+    assert.equal(listIds(listKept(create("aabbcc", "xxxxxx"))), "1,3,5");
+    assert.equal(listIds(listKept(create("aaaa", "xyxy"))), "2,3");
   });
 
-  it("continues when its data is restored", () => {
-    assert.equal(listKept("aba"), "1,2");
+  it("include the matching backups of other volumes, even across midnight", () => {
+    const backups = [-1, 1, 3].flatMap((offset) =>
+      ["v", "wal"].map((volumeId, at) =>
+        createBackup(DAY_MS + offset + at, { volumeId, set: `${offset}`, retain: 1 }),
+      ),
+    );
+    const kept = listKept(backups, { retainDays: 2, retainMonths: 0 });
+    assert.equal(kept.map(({ set }) => set).join(), "-1,-1,1,1,3,3");
   });
 
-  it("continues backups without a data ID only in the cluster that saved them", () => {
-    assert.equal(listKept("--ab"), "2,3");
-    assert.equal(listKept("-aa", "xyy"), "0,2");
+  it("do not exist for the snapshots of the cluster", () => {
+    const snapshots = [0, 1, 2].map((day) => createBackup(day * DAY_MS, { kind: "cluster" }));
+    assert.equal(listKept(snapshots, { retainDays: 14, retainMonths: 12 }).length, 2);
   });
 });
 

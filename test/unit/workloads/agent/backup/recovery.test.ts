@@ -39,13 +39,13 @@ describe("a restored volume [slow]", () => {
     fixture.isConsistent = false;
     await backUpAndRestore(fixture);
     await fixture.skip(7_200_000);
-    assert.deepEqual([swarm.hosts("db"), fixture.backups.length], ["", 1]);
+    assert.deepEqual([swarm.hosts("db"), fixture.backups.length], ["", 2]);
     await assert.rejects(fixture.request("backup"), /files changed.*volume confirm data/);
     swarm.restore(snapshot);
     assert.equal(fixture.row.hold?.reason, "an unconfirmed restore");
     await swarm.control("Backup.Confirm", { volumeId: fixture.row.id, runsHook: false });
     await fixture.run(2_000);
-    assert.deepEqual([swarm.hosts("db"), fixture.backups.length], [fixture.host, 2]);
+    assert.deepEqual([swarm.hosts("db"), fixture.backups.length], [fixture.host, 3]);
   });
 
   it("waits after a crash during the commit, until a consistent backup is restored", async () => {

@@ -9,12 +9,13 @@ import {
   type VolumeRow,
 } from "../../../../../src/model/workload/index.ts";
 import { VolumeDataGuard } from "../../../../../src/workloads/agent/tasks/docker/data/data-guard.ts";
+import { TaskError } from "../../../../../src/workloads/agent/tasks/errors.ts";
 import { supervisedTask } from "./supervised.ts";
 
-const MOUNTS_LABEL = "kvorum.volumes.mounts";
 const HERE = { nodeId: "n1", agentId: "a1", hostname: "h1", index: 1 };
 const DATA: Mount = { Type: "volume", Source: "data", Target: "/data" };
 const BIND: Mount = { Type: "bind", Source: "/srv/db", Target: "/db" };
+const UNMOUNTED: Mount = { Type: "bind", Source: "/mnt/nfs", Target: "/files" };
 const ROWS = [
   { id: "unrelated", spec: { Name: "other", LocalName: "other", Labels: {} }, binding: HERE },
   {
@@ -50,13 +51,10 @@ function createGuard(Mounts: readonly Mount[], fields: Partial<TaskRow> = {}, vo
     engine as unknown as DockerClient,
     { refresh: async () => void calls.push("report") },
     {
-      findMissingData: async ({ id }, _signal, facts) =>
-        void calls.push(`check ${id}${facts?.propagatesMounts ? " with its own mounts" : ""}`),
-    },
-    {
-      checkTask: async ({ serviceLabels }) => {
-        if (MOUNTS_LABEL in serviceLabels) throw new Error("nothing is mounted");
-      },
+      findMissingData: async ({ id }, _signal, task) =>
+        void calls.push(`check ${id}${task === undefined ? " without its task" : ""}`),
+      findMissingDirectory: async (_task, { Source }) =>
+        Source === UNMOUNTED.Source ? new TaskError("nothing is mounted") : undefined,
     },
     async ({ action, localName }) => {
       calls.push(`ask to ${action} ${localName}`);
@@ -86,16 +84,10 @@ function createGuard(Mounts: readonly Mount[], fields: Partial<TaskRow> = {}, vo
 }
 
 describe("the guard of a container's data", () => {
-  it("checks the declared mounts at each step, even for a task without volumes", async () => {
-    const guard = createGuard([], { serviceLabels: { [MOUNTS_LABEL]: "/srv" } });
-    for (const step of [guard.checkVolumes, guard.prepare, guard.admitStart])
+  it("checks the disk of a bind mount that has no volume", async () => {
+    const guard = createGuard([UNMOUNTED]);
+    for (const step of [guard.prepare, guard.admitStart])
       await assert.rejects(step(), /nothing is mounted/);
-  });
-
-  it("passes a bind mount's rshared propagation to the disk check", async () => {
-    const guard = createGuard([{ ...BIND, BindOptions: { Propagation: "rshared" } }], ATTACHED);
-    for (const step of [guard.checkVolumes, guard.prepare, guard.admitStart])
-      assert.equal((await step())[0], "check directory with its own mounts");
   });
 
   it("lets the engine create a directory only if it has no backup", async () => {

@@ -1,251 +1,169 @@
+// The life of a node's records. `../data-safety.test.ts` has the changes to a host's disks.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { realpathSync } from "node:fs";
 import { join } from "node:path";
-import { describe, it, type TestContext } from "node:test";
-import { DockerApiError, type DockerClient } from "../../../../../src/lib/docker-client/index.ts";
-import { hostDisks } from "../../../../../src/lib/platform/fs/host-disks.ts";
-import type { FileSystem, Job, Logger } from "../../../../../src/lib/platform/index.ts";
-import { Scope } from "../../../../../src/lib/util/scope.ts";
+import { describe, it } from "node:test";
+import { DockerApiError } from "../../../../../src/lib/docker-client/index.ts";
 import {
-  forgetDirectory,
+  formatDiskRecord,
+  formatMountAdoption,
   parseDiskRecord,
-  type VolumeRow,
 } from "../../../../../src/model/workload/index.ts";
-import { VolumeDiskChecker } from "../../../../../src/workloads/agent/tasks/docker/data/disk-check.ts";
-import { HostMountReader } from "../../../../../src/workloads/agent/tasks/mounts/host-mounts.ts";
-import { createTempDirectory, removeDirectory } from "../../../../support/processes.ts";
-import { SkippingClock } from "../../../../support/skipping-clock.ts";
+import { DATA_DISK, DiskHost, MOUNT_KINDS } from "./disk-host.ts";
 
-/** Mounts by their path in the test's directory, each as `DEVICE [TYPE [ROOT]]`. */
-type Mounts = Readonly<Record<string, string>>;
+const OTHER_DISK = { mounts: { srv: "b" } };
+const UNMOUNTED = /mount its disk at .*\/srv,/;
+const REPLACED = /mount the earlier disk/;
+const NEW_NODE = /last used on another node.*adopt --node h1 data$/;
 
-interface Change {
-  readonly script?: string;
-  readonly mounts?: Mounts;
-  /** The agent's mounts, if they differ from the host's. */
-  readonly ownMounts?: Mounts;
-  readonly row?: Partial<VolumeRow>;
-  readonly facts?: Parameters<VolumeDiskChecker["findMissingData"]>[2];
-}
-
-const BACKED_UP = { backup: { savedAt: 1 } };
-const NAMED = { spec: { Name: "data", LocalName: "data", Labels: {} } };
-const BINDING = { nodeId: "n1", agentId: "a1", hostname: "h1", index: 1 };
-const EMPTY = "rm srv/data/rows";
-const REPLACE = "mv srv/data old; mkdir srv/data";
-const UNMOUNTED =
-  /the data .* is missing on node h1.*mount its disk at .*\/srv, .*adopt --empty data/;
-const NO_DIRECTORY = /is missing on node h1.*put the files back.*adopt --empty data/;
-
-/** Creates a host with real files and a fake /proc. `data` links to a directory on the disk `srv`. */
-function createHost(test: TestContext) {
-  const root = realpathSync(createTempDirectory("a disk"));
-  const scope = new Scope();
-  test.after(() => scope[Symbol.asyncDispose]());
-  test.after(() => removeDirectory(root));
-  const run = (script: string) => execFileSync("sh", ["-ec", script], { cwd: root });
-  run("mkdir -p srv/data; echo 1 > srv/data/rows; ln -s srv/data data");
-  const path = join(root, "data");
-  const formatMounts = (mounts: Mounts): string => {
-    const lines = Object.entries(mounts).map(([point, source]) => {
-      const [device, type = "ext4", from = "/"] = source.split(" ");
-      return `2 1 ${device} ${from} ${join(root, point).replaceAll(" ", "\\040")} rw - ${type} x rw`;
-    });
-    return [...lines, "1 0 8:0 / / rw shared:1 - ext4 /dev/sda rw"].join("\n");
-  };
-  const proc = new Map([["/proc/7/comm", "dockerd\n"]]);
-  const files = {
-    list: async () => ["1", "7", "self"],
-    read: async (name: string) => Buffer.from(proc.get(name) ?? ""),
-  };
-  const disks = { ...hostDisks };
-  const engine = { address: { socketPath: "engine" }, inspect: async () => ({ Mountpoint: path }) };
-  const spec = { Name: "data", HostPath: path, Labels: {} };
-  const row = { id: "v1", spec, binding: BINDING, data: "required" } as VolumeRow;
-  const state = { row, warnings: 0 };
-  const clock = new SkippingClock();
-  const job = { run: (pass: () => unknown) => pass(), [Symbol.dispose]: () => undefined } as Job;
-  const checker = new VolumeDiskChecker(scope, {
-    ...{ nodeId: "n1", clock },
-    host: new HostMountReader({ clock, disks, files: files as unknown as FileSystem }),
-    engine: engine as unknown as DockerClient,
-    monitor: { localDirectory: join(root, "srv"), addJob: () => job },
-    logger: { warn: () => state.warnings++ } as unknown as Logger,
-    port: {
-      // The reports get no response, so a check that waited for one would hang.
-      report: ({ volumeDirectory }) =>
-        new Promise(() => {
-          state.row = { ...state.row, directoryId: volumeDirectory?.directoryId ?? "" };
-        }),
-    },
-  });
-  /** Applies a change, and returns why a task would wait. */
-  const check = async (change: Change = {}): Promise<string> => {
-    const { script, mounts = { srv: "8:1" }, ownMounts = mounts } = change;
-    if (script !== undefined) run(script);
-    proc.set("/proc/1/mountinfo", formatMounts(mounts));
-    proc.set("/proc/self/mountinfo", formatMounts(ownMounts));
-    state.row = { ...state.row, ...change.row };
-    return (await checker.findMissingData(state.row, scope.signal, change.facts))?.message ?? "";
-  };
-  return { run, proc, disks, engine, state, clock, checker, check };
-}
-
-describe("ordinary work on directories and disks", () => {
-  const cases: readonly (readonly [work: string, warnings: number, change: Change])[] = [
-    ["rotating a log directory", 0, { script: REPLACE }],
-    ["emptying a backed-up inbox", 0, { script: EMPTY, row: BACKED_UP }],
-    ["deleting a directory without a backup", 0, { script: "rm -r srv/data" }],
-    ["an empty spool with another device number", 0, { script: EMPTY, mounts: { srv: "8:2" } }],
-    [
-      "a new disk at the same mount point",
-      0,
-      { script: `${REPLACE}; cp old/* data`, mounts: { srv: "9:0 xfs" }, row: BACKED_UP },
-    ],
-    ["giving the directory its own disk", 1, { mounts: { "srv/data": "8:2" } }],
-    [
-      "pointing a symbolic link at a new disk",
-      1,
-      { script: "mv srv srv2; rm data; ln -s srv2/data data", mounts: { srv2: "8:2" } },
-    ],
-    ["a single file that an editor replaces", 0, { script: "rm -r srv/data; touch srv/data" }],
-    [
-      "a systemd unit that hides the directory",
-      0,
-      { script: "rm -r srv/data", ownMounts: { "": "0:9 tmpfs" }, row: BACKED_UP },
-    ],
-    [
-      "a mount that does not reach the agent's namespace",
-      0,
-      { script: EMPTY, ownMounts: {}, row: BACKED_UP },
-    ],
-    ["starting over after down", 0, { script: EMPTY, row: { ...BACKED_UP, data: "removable" } }],
-  ];
-  for (const [work, warnings, change] of cases)
-    it(`blocks nothing after ${work}`, async (test) => {
-      const { check, state } = createHost(test);
-      await check();
-      assert.equal(await check(change), "");
-      assert.equal(await check({ ...change, script: ":" }), "");
-      assert.equal(state.warnings, warnings);
+for (const kind of MOUNT_KINDS)
+  describe(`the record of ${kind}`, () => {
+    it("ends the wait when the first disk returns", async (test) => {
+      const host = new DiskHost(test, kind);
+      await host.start();
+      assert.match(await host.start(OTHER_DISK), REPLACED);
+      assert.equal(await host.start(), "");
     });
 
-  it("blocks nothing if 0.7.0 has recorded files that are gone", async (test) => {
-    const { check } = createHost(test);
-    const row = { ...BACKED_UP, directoryId: "files:n1:/" };
-    assert.equal(await check({ script: EMPTY, mounts: {}, row }), "");
+    it("accepts only the disk that is there at an adoption", async (test) => {
+      const host = new DiskHost(test, kind);
+      await host.start();
+      host.apply(OTHER_DISK);
+      await host.accept();
+      host.restartAgent();
+      assert.match(await host.start(), REPLACED);
+      assert.equal(await host.start(OTHER_DISK), "");
+    });
+
+    it("keeps an ID that could not be read at a later start", async (test) => {
+      const host = new DiskHost(test, kind);
+      for (const srv of ["a", {}]) assert.equal(await host.start({ mounts: { srv } }), "");
+      assert.match(await host.start(OTHER_DISK), REPLACED);
+    });
+
+    it("blocks nothing on a full disk, and is saved at a later start", async (test) => {
+      const host = new DiskHost(test, kind);
+      host.isFull = true;
+      assert.equal(await host.start(), "");
+      host.isFull = false;
+      await host.start();
+      host.restartAgent();
+      assert.match(await host.start(OTHER_DISK), REPLACED);
+    });
+
+    it("is written for a task that the previous release has started", async (test) => {
+      const host = new DiskHost(test, kind);
+      host.apply({ row: { directoryId: formatDiskRecord(host.row, join(host.root, "srv")) } });
+      await host.assign({ isRunning: true });
+      assert.match(await host.start(OTHER_DISK), REPLACED);
+      assert.equal(await host.start(), "");
+    });
+
+    it("does not change under a running task", async (test) => {
+      const host = new DiskHost(test, kind);
+      await host.start({ mounts: {} });
+      host.apply({ mounts: DATA_DISK });
+      host.restartAgent();
+      await host.assign({ isRunning: true });
+      assert.match(await host.start(), /now leads to the disk/);
+    });
+
+    it("begins with the disk that 0.8.0 has recorded, unless that was adopted", async (test) => {
+      const host = new DiskHost(test, kind);
+      const point = join(host.root, "srv");
+      const identity = { origin: "ext4", uuid: "a" };
+      host.files.set("agent/mounts.json", JSON.stringify([{ point, identity, adoptedAt: 0 }]));
+      const replaced = { ...OTHER_DISK, labels: { "kvorum.volumes.mounts": `/mnt, ${point}/` } };
+      host.apply({ ...replaced, row: { directoryId: formatDiskRecord(host.row, point) } });
+      // A backup does not know the label, so it must not record the disk.
+      await host.read();
+      assert.match(await host.start(replaced), REPLACED);
+      const [label = ""] = Object.keys(formatMountAdoption(point, 1));
+      host.adoptions = { [label]: "1-empty" };
+      await host.assign({ isRunning: false });
+      assert.equal(await host.start(replaced), "");
+    });
+
+    it("is not kept by an agent in a container", async (test) => {
+      const host = new DiskHost(test, kind);
+      host.files.set("/proc/7/comm", "node\n");
+      for (const mounts of [DATA_DISK, {}]) assert.equal(await host.start({ mounts }), "");
+      assert.equal(host.row.directoryId, undefined);
+    });
   });
 
-  it("blocks nothing after a tmpfs is removed", async (test) => {
-    const { check } = createHost(test);
-    await check({ mounts: { srv: "0:9 tmpfs" } });
-    assert.equal(await check({ script: EMPTY, mounts: {} }), "");
+describe("a volume on a new node with the same disks", () => {
+  it("waits for an adoption if it is a directory", async (test) => {
+    const host = new DiskHost(test);
+    await host.start();
+    host.replaceNode();
+    await host.assign({ isRunning: false });
+    assert.match(await host.start(), NEW_NODE);
+    await host.accept();
+    assert.equal(await host.start(), "");
   });
 
-  it("blocks nothing after a task has removed its own mount", async (test) => {
-    const { check } = createHost(test);
-    await check({ mounts: { "srv/data": "0:50 fuse.rclone" } });
-    assert.equal(await check({ mounts: {}, facts: { propagatesMounts: true } }), "");
-    assert.match(await check({ mounts: {} }), /mount its disk at .*srv\/data,/);
+  it("waits unless the cluster has created the Docker volume there", async (test) => {
+    const host = new DiskHost(test, "a Docker volume");
+    const { volumeLabels } = host;
+    await host.start();
+    host.replaceNode();
+    host.volumeLabels = {};
+    assert.match(await host.start(), NEW_NODE);
+    host.volumeLabels = volumeLabels;
+    assert.equal(await host.start(), "");
   });
 
-  it("blocks nothing if the agent runs in a container", async (test) => {
-    const { check, proc, state } = createHost(test);
-    proc.set("/proc/7/comm", "node\n");
-    assert.equal(await check({ script: "rm -r srv", row: { directoryId: "0-1" } }), "");
-    assert.equal(state.row.directoryId, "0-1");
+  it("starts if the machine has only joined again", async (test) => {
+    const host = new DiskHost(test);
+    await host.start();
+    assert.equal(await host.start({ row: { directoryId: "empty:n0:/" } }), "");
+    assert.equal(parseDiskRecord(host.row), join(host.root, "srv"));
+  });
+
+  it("waits for a directory that is absent after its adoption", async (test) => {
+    const host = new DiskHost(test);
+    assert.match(await host.start({ script: "rm -r srv/data" }), /adopt --empty data$/);
   });
 });
 
-describe("the check of a volume's disk", () => {
-  const cases: readonly (readonly [condition: string, error: RegExp, change: Change])[] = [
-    ["the mount point is empty", UNMOUNTED, { script: EMPTY, mounts: {} }],
-    ["the mount point has stray files", UNMOUNTED, { mounts: {} }],
-    ["a link leads to a missing disk", UNMOUNTED, { script: "rm -r srv/data", mounts: {} }],
-    ["a named volume lacks its disk", UNMOUNTED, { mounts: {}, row: NAMED }],
-    ["the disk is missing after down", UNMOUNTED, { mounts: {}, row: { data: "removable" } }],
-    ["only the agent still has the mount", UNMOUNTED, { mounts: {}, ownMounts: { srv: "8:1" } }],
-    [
-      "a mount above its own is missing",
-      UNMOUNTED,
-      { mounts: {}, facts: { propagatesMounts: true } },
-    ],
-    ["its backed-up directory is gone", NO_DIRECTORY, { script: "rm -r srv/data", row: BACKED_UP }],
-    [
-      "its new node lacks the directory",
-      NO_DIRECTORY,
-      { script: "rm -r srv/data", row: { directoryId: "files:n2:/" } },
-    ],
-  ];
-  for (const [condition, error, change] of cases)
-    it(`keeps a task waiting if ${condition}`, async (test) => {
-      const { check } = createHost(test);
-      await check();
-      assert.match(await check(change), error);
-      assert.match(await check({ ...change, script: ":", row: {} }), error);
+describe("a volume's row", () => {
+  it("keeps a task waiting for its mount point if the node has no record", async (test) => {
+    const host = new DiskHost(test);
+    const row = { directoryId: formatDiskRecord(host.row, join(host.root, "srv")) };
+    assert.match(await host.start({ mounts: {}, row }), UNMOUNTED);
+  });
+
+  for (const directoryId of ["files:n1:/", "12-1-2049"])
+    it(`blocks nothing with the earlier record ${directoryId}`, async (test) => {
+      const host = new DiskHost(test);
+      const row = { directoryId, backup: { savedAt: 1 } };
+      assert.equal(await host.start({ script: "rm -r srv/data/*", row }), "");
+      assert.match(await host.start({ mounts: {} }), UNMOUNTED);
     });
 
-  it("warns once if the disk returns after adopt --empty, and guards it again", async (test) => {
-    const { check, state } = createHost(test);
-    await check({ mounts: {} });
-    assert.deepEqual([await check(), await check(), state.warnings], ["", "", 1]);
-    assert.match(await check({ mounts: {} }), UNMOUNTED);
+  it("names a disk below the directory, so that it outlasts compose down", async (test) => {
+    const host = new DiskHost(test);
+    await host.start({ mounts: { "srv/data/files": "n" } });
+    assert.equal(parseDiskRecord(host.row), join(host.root, "srv/data/files"));
   });
 
-  it("ignores the mount that another node had", async (test) => {
-    const { check, state } = createHost(test);
-    await check();
-    const directoryId = String(state.row.directoryId).replace(":n1:", ":n2:");
-    assert.equal(await check({ mounts: {}, row: { directoryId } }), "");
-  });
-
-  it("converts the record of 0.6.0 for a directory that its workload has emptied", async (test) => {
-    const { check } = createHost(test);
-    const directoryId = "12-1-2049";
-    assert.equal(await check({ script: EMPTY, row: { directoryId } }), "");
-    assert.match(await check({ mounts: {} }), UNMOUNTED);
+  it("lets a backup read a directory on which its first task has mounted", async (test) => {
+    const host = new DiskHost(test);
+    const { data: _data, ...unused } = host.row;
+    host.row = unused;
+    await host.start({ propagation: "rshared" });
+    host.apply({ row: { data: "required" } });
+    await host.assign({ isRunning: false });
+    host.apply({ mounts: { ...DATA_DISK, "srv/data": { type: "fuse.rclone" } } });
+    assert.equal(await host.read(), "");
   });
 
   it("refuses a volume that the engine has lost, and after down only with its disk", async (test) => {
-    const { check, engine } = createHost(test);
-    await check({ row: NAMED });
-    engine.inspect = () => Promise.reject(new DockerApiError(404, "no such volume"));
-    assert.match(await check(), /volume data is missing on this node/);
-    assert.equal(await check({ row: { data: "removable" } }), "");
-    assert.match(await check({ mounts: {} }), UNMOUNTED);
-  });
-
-  it("finds a missing disk while a file system hangs", async (test) => {
-    const { check, disks, clock } = createHost(test);
-    await check();
-    disks.inspectDirectory = () => new Promise(() => undefined);
-    const results: string[] = [];
-    void check({ mounts: {} }).then((result) => results.push(result));
-    await clock.skipUntil("the check ends", () => results.length > 0);
-    assert.match(results.join(), UNMOUNTED);
-  });
-
-  it("records nothing while a restore holds the volume", async (test) => {
-    const { check, state } = createHost(test);
-    await check({ row: { hold: { id: "restore", reason: "a restore" } } });
-    assert.equal(state.row.directoryId, undefined);
-  });
-
-  it("keeps another node's record until an unreachable directory is known to exist", async (test) => {
-    const { check, disks, state } = createHost(test);
-    disks.inspectDirectory = async (realPath) => ({ realPath, contents: "unknown" });
-    await check({ row: { directoryId: "files:n2:/" } });
-    assert.equal(parseDiskRecord(state.row), undefined);
-    await check({ facts: { isCreated: true } });
-    assert.equal(parseDiskRecord(state.row), "/");
-  });
-
-  it("records the disk without a start", async (test) => {
-    const { check, checker, clock, state } = createHost(test);
-    await check();
-    state.row = forgetDirectory(state.row);
-    checker.follow([state.row]);
-    await clock.skipUntil("it has a disk", () => parseDiskRecord(state.row) !== undefined);
+    const host = new DiskHost(test, "a Docker volume");
+    await host.start();
+    host.engine.inspect = () => Promise.reject(new DockerApiError(404, "no such volume"));
+    assert.match(await host.start(), /volume data is missing on this node/);
+    assert.equal(await host.start({ row: { data: "removable" } }), "");
+    assert.match(await host.start({ mounts: {} }), UNMOUNTED);
   });
 });

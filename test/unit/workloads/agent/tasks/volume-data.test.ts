@@ -49,8 +49,8 @@ async function prepare(
         data === "required" && LocalName !== undefined && !existing.includes(LocalName)
           ? createMissingDataError(LocalName, LocalName)
           : undefined,
+      findMissingDirectory: async () => undefined,
     },
-    { checkTask: async () => undefined },
     async (request) => {
       requests.push(`${request.action} ${request.localName}`);
       return answer(request);

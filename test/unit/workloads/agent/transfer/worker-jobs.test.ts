@@ -143,7 +143,7 @@ describeWithGnuTools("a volume's data ID", { concurrency: true }, () => {
       await stage(source, target);
       assert.equal(await identify(target, "unused"), "current");
       await new Job("a", target, { kind: "commit", id: "import" }).result;
-      assert.equal(await identify(target, "unused"), hasId ? "saved" : "import");
+      assert.equal(await identify(target, "unused"), "import");
     });
 
   it("fails no job on a file system without extended attributes", async () => {
@@ -158,4 +158,21 @@ describeWithGnuTools("a volume's data ID", { concurrency: true }, () => {
     await move(source, target);
     assert.equal(await identify(target, "second"), undefined);
   });
+
+  for (const hasAttributes of [true, false])
+    it(`proves which files were restored, ${hasAttributes ? "with" : "without"} attributes`, async () => {
+      using scratch = new Scratch();
+      const source = scratch.createTree("source", "touch a");
+      const target = { ...scratch.createTree("b"), ...(!hasAttributes && { calls: undefined }) };
+      const verify = async (tree: Tree): Promise<string | undefined> => {
+        const job = new Job("a", tree, { kind: "verify", dataId: "import" });
+        return job.result.then(() => job.dataId);
+      };
+      await stage(source, target);
+      assert.equal(await verify(target), undefined);
+      await new Job("a", target, { kind: "commit", id: "import", marks: true }).result;
+      assert.deepEqual([await verify(target), await verify(source)], ["import", undefined]);
+      await identify(target, "unused");
+      assert.deepEqual(readdirSync(target.root), ["a"]);
+    });
 });

@@ -258,18 +258,8 @@ describe("a move [slow]", () => {
     await world.transfers.start(MOVE, SAFE_TO_REPEAT);
     assert.equal(await settle(world), "n1");
     assert.equal(world.transfers.get("data").error, "n1: the directory is empty");
+    assert.equal(world.swarm.tasks("db").length, 1);
   });
-
-  for (const node of ["n1", "n2"])
-    it(`stops no task if ${node} lacks a mount that the service declares`, async () => {
-      await using world = await startDatabase();
-      world.swarm.setService("db", { Labels: { "kvorum.volumes.mounts": "/srv" } });
-      world.machine(node).unmounted = "/srv";
-      await world.transfers.start(MOVE, SAFE_TO_REPEAT);
-      assert.equal(await settle(world), "n1");
-      assert.equal(world.transfers.get("data").error, `${node}: nothing is mounted`);
-      assert.equal(world.swarm.tasks("db").length, 1);
-    });
 
   it("stops no task if the target cannot get the image", async () => {
     await using world = await startDatabase();

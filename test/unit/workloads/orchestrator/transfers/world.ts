@@ -38,8 +38,6 @@ export class Machine {
   spareBytes = 2 ** 30;
   missingImage = "";
   dataError: Error | undefined;
-  /** A mount point at which nothing is mounted. */
-  unmounted?: string;
   /** Whether tasks exit soon after they start, without becoming ready. */
   breaksTasks = false;
   /** Delays the agent's requests to the leader until it resolves. */
@@ -139,10 +137,7 @@ export class TransferWorld implements AsyncDisposable {
         if (machine.partition !== undefined) await machine.partition;
         return this.transfers.sync({ nodeId, reports, copies });
       },
-      findMissingData: async (_volume, _signal, points = []) =>
-        points.includes(machine.unmounted ?? "")
-          ? new KvorumError("not-found", "nothing is mounted")
-          : machine.dataError,
+      findMissingData: async () => machine.dataError,
       async prefetch({ task }) {
         const image = task.spec.ContainerSpec?.Image;
         if (image === machine.missingImage)

@@ -22,11 +22,10 @@ import {
 } from "../../../../../model/workload/index.ts";
 import { TaskError } from "../../errors.ts";
 import type { TaskAssignment } from "../../interfaces.ts";
-import type { RequiredMountChecker } from "../../mounts/required-mounts.ts";
 import { getObjectField } from "../container-state.ts";
 import { wrapDockerErrors } from "../errors.ts";
 import type { VolumeInventoryReporter } from "../volume-inventory.ts";
-import type { VolumeDiskChecker } from "./disk-check.ts";
+import type { DiskChecker } from "./disk-check.ts";
 import { VolumeGrants, type VolumeRequestSender } from "./volume-grants.ts";
 
 interface ResolvedMount {
@@ -46,30 +45,26 @@ interface ResolvedMount {
 export class VolumeDataGuard {
   readonly #engine: DockerClient;
   readonly #inventory: Pick<VolumeInventoryReporter, "refresh">;
-  readonly #diskCheck: Pick<VolumeDiskChecker, "findMissingData">;
-  readonly #requiredMounts: Pick<RequiredMountChecker, "checkTask">;
+  readonly #diskCheck: Pick<DiskChecker, "findMissingData" | "findMissingDirectory">;
   readonly #grants: VolumeGrants;
 
   constructor(
     engine: DockerClient,
     inventory: Pick<VolumeInventoryReporter, "refresh">,
-    diskCheck: Pick<VolumeDiskChecker, "findMissingData">,
-    requiredMounts: Pick<RequiredMountChecker, "checkTask">,
+    diskCheck: Pick<DiskChecker, "findMissingData" | "findMissingDirectory">,
     send: VolumeRequestSender,
   ) {
     this.#engine = engine;
     this.#inventory = inventory;
     this.#diskCheck = diskCheck;
-    this.#requiredMounts = requiredMounts;
     this.#grants = new VolumeGrants(send);
   }
 
   /** Rejects with `TaskError` if one of a task's volume objects is stale or missing on this node. */
   async checkVolumes(work: TaskAssignment, signal: AbortSignal): Promise<void> {
-    await this.#requiredMounts.checkTask(work.task);
     for (const { volumeId } of work.task.volumes ?? []) {
       const row = work.assigned.volumes?.find(({ id }) => id === volumeId);
-      if (row !== undefined) await this.#check(work, row, signal, findBindMount(work, row));
+      if (row !== undefined) await this.#check(work, row, signal);
     }
   }
 
@@ -97,15 +92,13 @@ export class VolumeDataGuard {
     spec: ContainerSpec,
     signal: AbortSignal,
   ): Promise<ContainerSpec> {
-    await this.#requiredMounts.checkTask(work.task);
     const mounts: Mount[] = [];
     let hasCreated = false;
     for (const resolved of await this.#resolveMounts(work, spec)) {
       const { mount, row } = resolved;
       // Check before creating the container, because the engine then fills an empty volume from the
       // image.
-      if (row !== undefined && isDataMount(work, mount))
-        await this.#check(work, row, signal, mount);
+      await this.#checkMount(work, resolved, signal);
       if (mount.Type === "volume" && mount.Source && (await this.#create(work, resolved, signal)))
         hasCreated = true;
       if (mount.BindOptions?.CreateMountpoint && row?.data === "required" && isVolumeBackedUp(row))
@@ -122,31 +115,31 @@ export class VolumeDataGuard {
    * and resolves once their records list the task's slot. Only a first use needs the servers.
    */
   async admitStart(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
-    await this.#requiredMounts.checkTask(work.task);
     for (const resolved of await this.#resolveMounts(work, spec)) {
-      const { mount, row, localName, imagePath, isPinned } = resolved;
-      if (row !== undefined && isDataMount(work, mount))
-        await this.#check(work, row, signal, mount, true);
+      const { row, localName, imagePath, isPinned } = resolved;
+      await this.#checkMount(work, resolved, signal);
       if (isPinned && !(row && isUseRecorded(work, row)))
         await this.#grants.use({ taskId: work.task.id, localName, imagePath }, signal);
     }
   }
 
-  async #check(
-    { task }: TaskAssignment,
-    row: VolumeRow,
+  async #checkMount(
+    work: TaskAssignment,
+    { mount, row }: ResolvedMount,
     signal: AbortSignal,
-    mount: Mount | undefined,
-    isCreated = false,
   ): Promise<void> {
+    if (row !== undefined && isDataMount(work, mount)) return this.#check(work, row, signal);
+    const error = await this.#diskCheck.findMissingDirectory(work.task, mount);
+    if (error !== undefined) throw error;
+  }
+
+  async #check({ task }: TaskAssignment, row: VolumeRow, signal: AbortSignal): Promise<void> {
     const name = getVolumeDisplayName(row);
     if (row.staleCopies?.some(({ nodeId }) => nodeId === task.nodeId))
       throw new TaskError(
         explain("data-stale-here", { volume: name, to: row.binding?.hostname ?? "" }),
       );
-    const propagatesMounts = /^r?shared$/.test(mount?.BindOptions?.Propagation ?? "");
-    const facts = { propagatesMounts, isCreated };
-    const error = await this.#diskCheck.findMissingData(row, signal, facts);
+    const error = await this.#diskCheck.findMissingData(row, signal, task);
     if (error !== undefined) throw error;
   }
 
@@ -226,12 +219,6 @@ function resolveMount(work: TaskAssignment, given: Mount): ResolvedMount {
   const isBackedUp = Object.keys(mount.VolumeOptions?.Labels ?? {}).some(isBackupLabel);
   const isRequired = row ? isRequiredAfterUse(row, task) : task.slot !== 0 || isBackedUp;
   return { mount, localName, row, isPinned: isRequired && (isKept || isAttached || isNamed) };
-}
-
-function findBindMount({ task }: TaskAssignment, { spec }: VolumeRow): Mount | undefined {
-  return getTaskView(task.spec)
-    .storage.flatMap((one) => (one.kind === "writable-bind" ? [one.mount] : []))
-    .find(({ Source = "" }) => normalizeMountPath(Source) === spec.HostPath);
 }
 
 /** A read-only or exempt bind mount needs no data, even if another service keeps data there. */

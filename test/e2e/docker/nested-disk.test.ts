@@ -1,4 +1,4 @@
-// Services that declare a mount point, on a host whose agent cannot read their files.
+// Services with a disk below their directory, on a host whose agent cannot read their files.
 import assert from "node:assert/strict";
 import { chmodSync } from "node:fs";
 import { join } from "node:path";
@@ -9,11 +9,10 @@ import { until, untilSucceeds } from "../../support/until.ts";
 import { missingForSite, Site } from "./bad-day/site.ts";
 import { buildBusyboxArchive } from "./daemon.ts";
 
-const UNMOUNTED = /nothing is mounted at \S+\/app\/disk on node h1/;
-const REPLACED = /app\/disk on node h1 has another file system/;
+const UNMOUNTED = /missing on node h1; mount its disk at \S+\/app\/disk,/;
+const REPLACED = /mount the earlier disk \(.+\) at \S+\/app\/disk,/;
 const KUBECTL = findCurrentProgram("kubectl");
 const missing = missingForSite ?? (KUBECTL ? undefined : "kubectl");
-const LABEL = "kvorum.volumes.mounts";
 
 describe("services whose disk is mounted below their directory", { timeout: 600_000 }, () => {
   let site: Site;
@@ -27,14 +26,14 @@ describe("services whose disk is mounted below their directory", { timeout: 600_
     until("all tasks run", async () => (await listContainers()).length === services.length, 90_000);
   const backUp = (): Promise<string> => site.shell(`kvorum volume backup ${site.directory}/app`);
 
-  async function deploy(labels: object): Promise<void> {
+  async function deploy(): Promise<void> {
     const service = {
       image: "busybox:latest",
       command: ["sleep", "1000"],
       stop_grace_period: "0s",
       volumes: [`${site.directory}/app:/app`, `${site.directory}/inbox:/inbox`],
       labels: { "kvorum.backup.mounts": "/app,/inbox", "kvorum.backup.retain": "9" },
-      deploy: { labels, restart_policy: { delay: "1s" } },
+      deploy: { restart_policy: { delay: "1s" } },
     };
     site.write("compose.yaml", JSON.stringify({ name: "shop", services: { db: service } }));
     site.write("stack.yaml", JSON.stringify({ services: { web: service } }));
@@ -61,7 +60,7 @@ describe("services whose disk is mounted below their directory", { timeout: 600_
     assert.deepEqual(await listContainers(), []);
     await assert.rejects(backUp(), cause);
     const why = await site.shell("kvorum why stack_web");
-    return /kvorum volume adopt .*?@h1/.exec(why)?.[0] ?? assert.fail(why);
+    return /kvorum volume adopt --node h1 \S+\/app\b/.exec(why)?.[0] ?? assert.fail(why);
   }
 
   before(async () => {
@@ -84,33 +83,24 @@ describe("services whose disk is mounted below their directory", { timeout: 600_
   });
   after(() => site?.[Symbol.asyncDispose]());
 
-  it("keep their containers when they get the label", async (t) => {
+  it("start as a Compose service, a stack and a pod", async (t) => {
     if (missing) return cannotRun(t, missing);
-    await deploy({});
-    const containers = await listContainers();
-    await deploy({ [LABEL]: `${site.directory}/app/disk` });
-    await untilSucceeds("the node records the disk", () =>
-      site.shell("grep -r fsid h1/k --include mounts.json"),
-    );
-    assert.deepEqual(await listContainers(), containers);
-  });
-
-  it("can be Kubernetes pods that declare the mount in an annotation", async (t) => {
-    if (missing) return cannotRun(t, missing);
-    const annotations = { [LABEL]: `${site.directory}/app/disk` };
+    await deploy();
+    const volumes = [{ name: "app", hostPath: { path: `${site.directory}/app` } }];
     const containers = [
       {
         name: "main",
         image: "busybox:latest",
         imagePullPolicy: "Never",
         command: ["sleep", "1000"],
+        volumeMounts: [{ name: "app", mountPath: "/app" }],
       },
     ];
     const pod = {
       apiVersion: "v1",
       kind: "Pod",
-      metadata: { name: "reader", annotations },
-      spec: { containers },
+      metadata: { name: "reader" },
+      spec: { containers, volumes },
     };
     site.write("pod.json", JSON.stringify(pod));
     await untilSucceeds("the pod is created", () =>
@@ -126,15 +116,13 @@ describe("services whose disk is mounted below their directory", { timeout: 600_
     await waitForContainers();
   });
 
-  it("start with an emptied inbox, whose backup fails until it is adopted", async (t) => {
+  it("start with an emptied inbox, which is backed up", async (t) => {
     if (missing) return cannotRun(t, missing);
     const backUpInbox = `kvorum volume backup ${site.directory}/inbox`;
     await site.shell(backUpInbox);
     await crashAfter("rm inbox/letter");
     await waitForContainers();
-    await assert.rejects(site.shell(backUpInbox), /the volume is empty/);
-    await site.shell(`kvorum volume adopt --node h1 ${site.directory}/inbox`);
-    for (const _ of ["first", "second"]) await site.shell(backUpInbox);
+    assert.doesNotMatch(await site.shell(`${backUpInbox} 2>&1`), /empty/);
   });
 
   it("wait after a reboot until the disk is mounted", async (t) => {
@@ -150,19 +138,12 @@ describe("services whose disk is mounted below their directory", { timeout: 600_
   it("wait for a replaced disk until it is adopted", async (t) => {
     if (missing) return cannotRun(t, missing);
     await crashAfter("umount app/disk; mount -o loop new.img app/disk");
-    const adopt = await waitForCause(REPLACED);
-    const inbox = `${site.directory}/inbox`;
-    const [backupId] = /^[0-9a-f]{8}\b/m.exec(await site.shell(`kvorum backup ls ${inbox}`)) ?? [];
-    const restore = `kvorum volume restore --force --backup ${backupId} ${inbox}`;
-    await assert.rejects(site.shell(restore), REPLACED);
-    await site.shell(`kvorum compose stop; kvorum service scale --detach stack_web=0
-      ${adopt}; ${restore}
-      kvorum compose up -d; kvorum service scale --detach stack_web=1`);
+    await site.shell(await waitForCause(REPLACED));
     await waitForContainers();
     await backUp();
   });
 
-  it("start without the disk after adopt --empty", async (t) => {
+  it("start without the disk once that is adopted", async (t) => {
     if (missing) return cannotRun(t, missing);
     await crashAfter("umount app/disk");
     await site.shell(await waitForCause(UNMOUNTED));

@@ -1,0 +1,55 @@
+// A volume has one accepted data ID. See `workloads/agent/archive/data-id.ts` for the ID itself.
+import { quoteShellWord } from "../../../lib/util/shell.ts";
+import { type Explanation, explain } from "../../explanations.ts";
+import type { AcceptedData, VolumeRow } from "../rows.ts";
+import { formatVolumeReference, getVolumeDisplayName } from "../volumes.ts";
+import type { StoredBackup } from "./methods.ts";
+
+/** A node's report of the data ID that it has read after a task's start. */
+export interface VolumeDataReport {
+  readonly volumeId: string;
+  /** The ID that was accepted when the read began. */
+  readonly acceptedId: string;
+  readonly dataId: string;
+}
+
+/** Makes `dataId` the accepted ID. Without one, the ID at the next backup is accepted. */
+export function acceptData(row: VolumeRow, dataId: string | undefined, now: number): VolumeRow {
+  if (row.backup === undefined && dataId === undefined) return row;
+  const { data: _previous, ...state } = row.backup ?? {};
+  return { ...row, backup: { ...state, ...(dataId && { data: { id: dataId, since: now } }) } };
+}
+
+/** Records the ID that a volume's node has read. One that cannot be read changes nothing. */
+export function noteFoundData(row: VolumeRow, dataId: string | undefined, now: number): VolumeRow {
+  if (dataId === undefined) return row;
+  const { id = dataId, since = now } = row.backup?.data ?? {};
+  const data = { id, since, ...(dataId !== id && { foundId: dataId }) };
+  return { ...row, backup: { ...row.backup, data } };
+}
+
+export function explainReplacedData(row: VolumeRow): Explanation {
+  const node = quoteShellWord(row.binding?.hostname ?? "");
+  const command = `kvorum volume adopt --node ${node} ${quoteShellWord(getVolumeDisplayName(row))}`;
+  return explain("volume-replaced", {
+    volume: quoteShellWord(formatVolumeReference(row)),
+    command,
+  });
+}
+
+/** Returns the backups that a restore may choose by itself, in the same order. */
+export function listDefaultBackups(
+  backups: readonly StoredBackup[],
+  { id: volumeId, backup: state }: VolumeRow,
+): readonly StoredBackup[] {
+  const { id, since = 0 }: Partial<AcceptedData> = state?.data ?? {};
+  const isAccepted = (backup: StoredBackup): boolean =>
+    id !== undefined && backup.dataId === id && backup.origin !== "replaced";
+  const hasAccepted = backups.some((backup) => backup.volumeId === volumeId && isAccepted(backup));
+  return backups.filter((backup) => {
+    if (isAccepted(backup)) return true;
+    if (backup.origin !== undefined) return false;
+    // A later backup has data that was accepted after the snapshot from which this row comes.
+    return backup.volumeId !== volumeId || !hasAccepted || backup.time > since;
+  });
+}

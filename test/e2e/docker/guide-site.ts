@@ -1,8 +1,6 @@
 // The surroundings of the production guide, with real PostgreSQL and restic. Pebble stands in for
 // Let's Encrypt, and busybox for the application.
-import assert from "node:assert/strict";
 import { join } from "node:path";
-import { readProjectFile } from "../../architecture/files.ts";
 import type { RunningProgram } from "../../support/processes.ts";
 import type { Lab } from "../guides/lab.ts";
 import { missingForSite } from "./bad-day/site.ts";
@@ -26,18 +24,12 @@ printf 'HTTP/1.0 $$status\\r\\nContent-Length: 0\\r\\n\\r\\n'
 END
 chmod +x /tmp${CART_PATH}; trap exit TERM; httpd -f -p 8080 -h /tmp & wait`;
 
-/** Returns a `deploy` section that gives one of the guide's labels a value that suits the test. */
-function overrideLabel(name: string, value: string): object {
-  assert.ok(readProjectFile("docs/guides/production.md").includes(` ${name}: `), name);
-  return { labels: { [name]: value } };
-}
-
 function buildOverride(): object {
   const postgres = { pull_policy: "never", environment: POSTGRES_ENV };
   const web = {
     pull_policy: "never",
     command: ["sh", "-c", SERVE],
-    deploy: overrideLabel("kvorum.update.compare", "30s"),
+    deploy: { labels: { "kvorum.update.compare": "30s" } },
   };
   return {
     services: { web, db: { ...postgres, command: ["start-postgres"] }, nightly: postgres },

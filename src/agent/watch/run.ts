@@ -12,7 +12,8 @@ import type {
 } from "./core/index.ts";
 
 const HANDLER_RETRY_MIN_MS = 1_000;
-const HANDLER_RETRY_MAX_MS = 60_000;
+/** `status` reports a failing handler at a retry, so a longer pause would delay that. */
+const HANDLER_RETRY_MAX_MS = 15_000;
 
 /** The input to a handler: the result as a value and as compact JSON, with its index. */
 export interface WatchHandlerInput {

@@ -8,6 +8,7 @@ import {
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
 import { ConcurrencyLimiter } from "../../lib/util/async/concurrency-limiter.ts";
 import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts";
 import { WatchStateMachine } from "./core/index.ts";
@@ -59,6 +60,8 @@ export class WatchManager implements AsyncDisposable {
   readonly #checkpoints: WatchCheckpointStore;
   readonly #running = new Map<string, Running>();
   readonly #slots: ConcurrencyLimiter;
+  /** Aborted to end the pauses of all watches. */
+  #wake = new AbortController();
   #closed = false;
 
   private constructor(options: WatchManagerOptions, checkpoints: WatchCheckpointStore) {
@@ -90,6 +93,12 @@ export class WatchManager implements AsyncDisposable {
     await this.#checkpoints.keepOnly([...desired.keys()]);
     if (this.#closed) return; // the agent may stop during a reload
     for (const watch of watches) if (!this.#running.has(watch.id)) this.#start(watch);
+  }
+
+  /** Retries at once what has failed, because the cause may be gone. */
+  retryNow(): void {
+    this.#wake.abort();
+    this.#wake = new AbortController();
   }
 
   get count(): number {
@@ -147,7 +156,8 @@ export class WatchManager implements AsyncDisposable {
         return hasSucceeded ? "handled" : "rejected";
       },
       remember: (seen) => this.#checkpoints.save(id, seen),
-      pause: (ms) => sleepUnlessAborted(platform.clock, ms, signal),
+      pause: (ms, cancel) =>
+        sleepUnlessAborted(platform.clock, ms, combineSignals(cancel, this.#wake.signal)),
       failed: (error, retryInMs) =>
         logger.error("Watch errored", {
           type: plan.type,

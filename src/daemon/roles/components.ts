@@ -204,11 +204,9 @@ export async function startAgentComponents(
     }),
   );
   startChecks();
-  return {
-    ...components,
-    http,
-    watches: http.addresses.length === 0 ? undefined : await startWatches(http, options, scope),
-  };
+  const watches = http.addresses.length > 0 ? await startWatches(http, options, scope) : undefined;
+  scope.use(tokens.onChange(() => watches?.retryNow()));
+  return { ...components, http, watches };
 }
 
 function startServingMonitor(

@@ -65,13 +65,13 @@ async function startWatch(t: TestContext) {
 }
 
 describe("a watch whose handler fails", () => {
-  it("doubles its pause up to a minute, and keeps one query open", async (t) => {
+  it("doubles its pause up to 15 s, and keeps one query open", async (t) => {
     const watch = await startWatch(t);
     watch.isBroken = true;
     await watch.answer("second");
-    for (const seconds of [1, 2, 4, 8, 16, 32, 60]) await watch.endPause(seconds * 1_000);
+    for (const seconds of [1, 2, 4, 8, 15, 15, 15]) await watch.endPause(seconds * 1_000);
     watch.isBroken = false;
-    await watch.endPause(60_000);
+    await watch.endPause(15_000);
 
     assert.deepEqual(watch.runs, ["first", ...Array(9).fill("second")]);
     assert.deepEqual([watch.listPauses(), watch.queryCount], [[], 3]);

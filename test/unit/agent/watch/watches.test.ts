@@ -127,6 +127,21 @@ describe("agent watches", () => {
     assert.deepEqual(jobs.list(), []);
   });
 
+  it("repeat a failed query at once if its cause may be gone", async () => {
+    const { read } = agent;
+    agent.read = () => Promise.reject(new KvorumError("permission-denied", "ACL not found"));
+    const watches = await startWatches([recordingWatch("a")]);
+    const hasPaused = (text: string) => () => log.some((line) => line.includes(`retry=${text}`));
+    for (const pause of ["5s", "20s"]) {
+      await until(`the watch pauses for ${pause}`, hasPaused(pause));
+      watches.retryNow();
+    }
+    await until("the watch pauses for 45s", hasPaused("45s"));
+    agent.read = read;
+    watches.retryNow();
+    await until("the handler has run", () => readOutput("a") !== "");
+  });
+
   it("report a failing handler as a job until it succeeds", async () => {
     await startWatches([{ type: "services", args: ["grep", "v2"] }]);
     assert.equal(await jobs.waitForError("services watch handler"), "exit status 1");

@@ -122,6 +122,8 @@ async function resolveTarget(
     return ids.includes(change) ? withKey : { folder };
   }
   if (ofFolder !== undefined && ofFolder.index > ofKey.index) return { folder };
+  // An apply has written a document since the folder's last key was deleted.
+  if (keys.length === 0 && ofKey.kind === "bulk") return withKey;
   if (ofFolder?.id === ofKey.id && ["bulk", "delete-tree"].includes(ofKey.kind)) return withKey;
   const refusal = `Nothing was undone, because "${name}" is both a key and a folder, and the key has the latest change. To revert that, add -change=${ofKey.id}. For the folder alone, name ${folder}`;
   return { folder, refusal: escapeToSingleLine(refusal) };

@@ -7,10 +7,10 @@ import {
   KvClient,
   listParentFolders,
 } from "../../api/client/index.ts";
-import { BadRequestError } from "../../lib/util/errors.ts";
+import { BadRequestError, ignoreOperationalError } from "../../lib/util/errors.ts";
 import { type NestedValue, nestKeys } from "../../lib/util/nest-keys.ts";
 import type { CommandContext } from "../command-helpers.ts";
-import { escapeControlCharacters } from "../escape.ts";
+import { escapeControlCharacters, escapeToSingleLine } from "../escape.ts";
 import { checkExport } from "../hidden-by-acls.ts";
 import { formatKeyCount } from "../history/common.ts";
 import { writeOutputFolder } from "../output-file.ts";
@@ -48,6 +48,7 @@ export async function exportTree(
     }
   const nestsMarkers = flags.bool("folder-markers");
   if (!nestsMarkers) omitFolderKeys(tree, { flags, terminal });
+  if (tree.size === 0) await rejectSingleKey(client, prefix.slice(0, -1));
   await checkExport(client, prefix, tree.size === 0, { flags, terminal });
   const output = markIfEmpty(prefix, tree, { flags, terminal });
   if (directory === "") {
@@ -64,6 +65,18 @@ export async function exportTree(
       `Omitted the flags or lifetimes of ${formatKeyCount(counts.withMetadata)}, which only the default format has`,
     );
   return 0;
+}
+
+/** Throws `BadRequestError` if the name of an empty folder is a key, which the export would lack. */
+async function rejectSingleKey(client: Client, key: string): Promise<void> {
+  if (key === "") return;
+  // A token for the folder may not cover the key.
+  const stored = await new KvClient(client).get(key).catch(ignoreOperationalError);
+  if (stored?.value === undefined) return;
+  const shown = escapeToSingleLine(key);
+  throw new BadRequestError(
+    `${shown} is a key, not a folder. Save it with: kvorum kv get ${shown}`,
+  );
 }
 
 /** Marks an empty export, because applying it with `-prune` would delete every key. */

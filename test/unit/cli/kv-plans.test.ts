@@ -364,6 +364,13 @@ describe("kv apply, import, restore and undo [slow]", () => {
     assert.equal(await print("get -keys -separator= form/"), "form/doc\nform/flat/a\n");
   });
 
+  it("does not export a document as an empty folder", async () => {
+    await print("apply -yes -document single -", "a: 1");
+    const { code, out, err } = await run("export -format=yaml single");
+    assert.deepEqual([code, out], [1, ""]);
+    assert.match(err, /single is a key, not a folder.* kv get single/);
+  });
+
   it("updates a document beside a folder's marker, but not beside a setting", async () => {
     await print("apply -yes -document mixed -", "a: 1");
     await print("put mixed/");
@@ -750,6 +757,16 @@ describe("kv apply, import, restore and undo [slow]", () => {
     assert.match(await print("undo -list both/db"), /set .*both\/db\n.*bulk/);
     await print(`undo -yes ${/-change=\d+/.exec(err)?.[0]} both/db`);
     assert.equal(await print("get -recurse both/"), "both/db/host:a\nboth/db/port:1\n");
+  });
+
+  it("reverts a document's apply although a key below it once existed", async () => {
+    await print("apply -yes -document repaired -", "a: 1");
+    await print("put repaired/stray 1");
+    await print("delete repaired/stray");
+    await print("apply -yes -document repaired -", "a: 2");
+    await print("undo -yes repaired");
+    assert.deepEqual(JSON.parse(await print("get repaired")), { a: 1 });
+    assert.equal(await print("get -keys -separator= repaired"), "repaired\n");
   });
 
   it("brings back a key that an apply replaced with a folder", async () => {

@@ -23,7 +23,7 @@ const OTHER_READ_COMMANDS = new Set([
 
 /** The options whose empty value means "none", or clears a setting. */
 const OPTIONS_WITH_EMPTY_VALUE = new Set([
-  ...["token", "token-file", "ca-file", "ca-path", "client-cert", "client-key", "tls-server-name"],
+  ...["token", "ca-file", "ca-path", "client-cert", "client-key", "tls-server-name"],
   ...["comment", "description", "display-name", "reason", "empty-mapping", "namespace"],
   ...["bind-vars", "rules", "selector", "token-locality", "max-token-ttl"],
   ...["redundancy-zone-tag", "upgrade-version-tag", "advertise-addr", "data-path-addr"],

@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { acquireLock, type Client, type HeldLock } from "../../api/client/index.ts";
 import { createTimeoutSignal, realClock } from "../../lib/platform/index.ts";
 import { waitForAbort } from "../../lib/util/async/abort.ts";
@@ -101,7 +102,7 @@ class LockRun {
       "name",
       `Consul lock for '${this.#words.join(" ")}' at '${this.#prefix}'`,
     );
-    const key = limit === 1 ? `${this.#prefix}/.lock` : this.#prefix;
+    const key = limit === 1 ? posix.join(this.#prefix, ".lock") : this.#prefix;
     this.#printVerbose(
       limit === 1
         ? `Setting up lock at path: ${key}`

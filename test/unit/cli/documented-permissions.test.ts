@@ -5,7 +5,7 @@ import { readProjectFile } from "../../architecture/files.ts";
 import { forwardTo, startProxy } from "../../support/agent-proxy.ts";
 import { findClosedPort } from "../../support/listening.ts";
 import { until } from "../../support/until.ts";
-import { agent, json, useAclAgent } from "../api/consul/acl-agent.ts";
+import { agent, json, ROOT, useAclAgent } from "../api/consul/acl-agent.ts";
 import { startCommand } from "./running-command.ts";
 import { kvorum } from "./support.ts";
 
@@ -116,6 +116,27 @@ describe("a token with only the documented permissions [slow]", () => {
       const { code, err } = await run(line);
       assert.deepEqual([code, err], [0, ""]);
     });
+
+  for (const [limit, spelling] of [1, 2].flatMap((limit) =>
+    ["same/job/", "/same/job//", "same//job"].map((spelling) => [limit, spelling] as const),
+  ))
+    it(`counts the holders of same/job for ${spelling}, with a limit of ${limit}`, async (t) => {
+      const env = { KVORUM_HTTP_ADDR: agent.httpAddress, KVORUM_HTTP_TOKEN: ROOT };
+      const argv = ["lock", "-verbose", `-n=${limit}`, "same/job", "sleep 600"];
+      const holders = Array.from({ length: limit }, () => startCommand(t, argv, env));
+      const isRunning = ({ output }: { output: string }) => output.includes("Starting handler");
+      await until("all slots are taken", () => holders.every(isRunning), 30_000);
+      const { code, err } = await run(`lock -timeout=500ms -n=${limit} ${spelling} true`, ROOT);
+      assert.equal(code, 1);
+      assert.match(err, /timeout during lock acquisition/);
+      for (const holder of holders) await holder.stop();
+    });
+
+  it("refuses to write with the environment's token if -token-file is empty", async () => {
+    const { code, err } = await run("kv put -token-file= unset 1", ROOT);
+    assert.equal(code, 1);
+    assert.match(err, /The option -token-file is empty/);
+  });
 
   it("ends a watch at once for an unknown token, a wrong address or a denied read", async () => {
     const line = "watch -type=key -key=other";

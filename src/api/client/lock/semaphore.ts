@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { SEMAPHORE_FLAGS } from "../../../lib/util/net/lock-flags.ts";
@@ -34,8 +35,8 @@ export class Semaphore implements DistributedLock {
   readonly #limit: number;
 
   constructor(prefix: string, session: string, limit: number) {
-    this.#prefix = `${prefix}/`;
-    this.#stateKey = `${prefix}/.lock`;
+    this.#prefix = posix.join(prefix, "/");
+    this.#stateKey = posix.join(prefix, ".lock");
     this.#session = session;
     this.#limit = limit;
   }

@@ -29,7 +29,7 @@ export class Lab implements AsyncDisposable {
   readonly outside: Machine;
   readonly #network: Network;
   readonly #readPage: PageReader;
-  /** The tokens that `kvorum init` has printed: for managers, and then for workers. */
+  /** The join tokens that a command has last printed: for managers, and then for workers. */
   #joinTokens: readonly string[] = [];
   /** The token that `kvorum init` or `kvorum acl token clone` has last printed. */
   #printedToken = "";
@@ -129,7 +129,8 @@ export class Lab implements AsyncDisposable {
     const attempt = async (): Promise<true> => {
       const line = PRINTS_PLAN.test(command) ? runOnTerminal(command) : command;
       const output = await machine.run(step.flags.includes("fails") ? `! ${line}` : line);
-      if (command.includes("kvorum init")) this.#joinTokens = output.match(/SWMTKN-1-\S+/g) ?? [];
+      if (/kvorum (init|swarm join-token --quiet manager)/.test(command))
+        this.#joinTokens = output.match(/SWMTKN-1-\S+/g) ?? [];
       if (/kvorum (init|acl token clone)/.test(command))
         this.#printedToken = /(?:KVORUM_HTTP_TOKEN=|SecretID: +)(\S+)/.exec(output)?.[1] ?? "";
       this.#lastOutput = output;

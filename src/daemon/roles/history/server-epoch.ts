@@ -80,8 +80,8 @@ export class ServerEpochTracker implements AsyncDisposable {
     const epoch = this.#epoch;
     if (lan !== undefined)
       setTag(lan, EPOCH_TAG, raft.fault?.kind === "replaced" ? undefined : epoch);
-    const differs = (peer: KnownPeer): boolean =>
-      epoch !== undefined && (peer.epoch ?? epoch) !== epoch;
+    // A server without a tag may have started a cluster since, and then gossips only within that.
+    const differs = (peer: KnownPeer): boolean => epoch !== undefined && peer.epoch !== epoch;
     await this.compareWith(this.unused === undefined ? listPeers().filter(differs) : listPeers());
     await this.#store();
     if (!this.#isClosed) this.#restartIfReplaced();

@@ -22,6 +22,8 @@ interface ServerOptions {
   /** The content of the server's `epoch.json`. */
   readonly stored?: ServerEpochParts["stored"];
   readonly isDiskFull?: boolean;
+  /** True if gossip has not brought the peers' epochs. */
+  readonly lacksTags?: boolean;
 }
 
 /** Runs one epoch check against peers that report these statuses, and returns its effects. */
@@ -70,9 +72,10 @@ async function checkEpochs(statuses: readonly object[], options: ServerOptions =
   const parts = {
     raft,
     storage: { id: "self", unused },
-    rpc: { call: async (peer: object) => peer },
+    rpc: { call: async (peer: { name: string }) => peers.find(({ name }) => name === peer.name) },
     stored: options.stored,
-    listPeers: () => peers,
+    listPeers: () =>
+      peers.map((peer) => (options.lacksTags ? { ...peer, epoch: undefined } : peer)),
   };
   await using tracker = new ServerEpochTracker(
     node as unknown as NodeOptions,
@@ -115,6 +118,11 @@ describe("the epoch check of a server that uses its log", () => {
   it("keeps its log beside an earlier epoch, and reports an unrelated one", async () => {
     const { actions, rivals, record } = await checkEpochs([{ epoch: "c.0" }, { epoch: "other.5" }]);
     assert.deepEqual([actions, rivals, record.rivalEpochs], [[], ["peer1"], ["other.5"]]);
+  });
+
+  it("reports a server that has started a second cluster since its last gossip", async () => {
+    const { rivals } = await checkEpochs([{ epoch: "other.0" }], { lacksTags: true });
+    assert.deepEqual(rivals, ["peer0"]);
   });
 
   it("ignores the epoch of an empty or replaced peer", async () => {

@@ -66,7 +66,7 @@ export class StoppedServer {
     if (own === undefined || (await access.files.list(join(directory, "raft"))).length === 0)
       throw new KvorumError(
         "conflict",
-        `Cannot recover from "${directory}": this server has no log. If that is its data directory, start the agent, and run \`kvorum recover\``,
+        `Cannot recover from "${directory}": this server has no log. If that is its data directory, start the agent, and run \`kvorum recover\`. If \`kvorum init\` created the lost cluster, first form a new one in the same way`,
       );
     const servers = own.configuration?.servers ?? [];
     const soleServerId = servers.length === 1 ? servers[0]?.id : undefined;

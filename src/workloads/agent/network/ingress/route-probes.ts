@@ -3,7 +3,7 @@
 
 import { addAbortListener } from "node:events";
 import { request as requestHttp1 } from "node:http";
-import { connect as connectHttp2 } from "node:http2";
+import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import type { Socket } from "node:net";
 import type { Clock } from "../../../../lib/platform/index.ts";
 import { appendToGroup } from "../../../../lib/util/collections/maps.ts";
@@ -96,8 +96,17 @@ function requestStatus(
   signal: AbortSignal,
 ): Promise<number> {
   return new Promise((resolve) => {
-    const socket = connectToTask(clock, task, get.protocol, () => sendGet(socket, get, resolve));
-    const close = (): void => void socket.destroy();
+    let session: ClientHttp2Session | undefined;
+    // Node can crash if a socket is destroyed before its HTTP/2 session.
+    const close = (): void => {
+      session?.destroy();
+      socket.destroy();
+    };
+    const socket = connectToTask(clock, task, get.protocol, () => {
+      const exchange = { createConnection: () => socket, onStatus: resolve, close };
+      if (get.protocol === "h2" || get.protocol === "h2c") session = sendOverHttp2(get, exchange);
+      else sendOverHttp1(get, exchange);
+    });
     const timeout = clock.after(PROBE_TIMEOUT_MS, close);
     const onAbort = addAbortListener(signal, close);
     socket.once("close", () => {
@@ -108,26 +117,42 @@ function requestStatus(
   });
 }
 
-/** Sends a request, and closes the socket after its response or after an error. */
-function sendGet(socket: Socket, get: Get, onStatus: (status: number) => void): void {
-  const { host, path, headers, protocol } = get;
-  const createConnection = (): Socket => socket;
-  const close = (): void => void socket.destroy();
-  if (protocol === "h2" || protocol === "h2c") {
-    const session = connectHttp2("http://task", { createConnection }).on("error", close);
-    const scheme = protocol === "h2" ? "https" : "http";
-    session
-      .request({ ...headers, ":scheme": scheme, ":authority": host, ":path": path })
-      .on("response", (response) => onStatus(response[":status"] ?? 0))
-      .on("error", close)
-      .on("close", () => session.destroy())
-      .resume();
-    return;
-  }
-  requestHttp1({ createConnection, path, headers: { ...headers, host } }, (response) => {
+interface Exchange {
+  readonly createConnection: () => Socket;
+  readonly onStatus: (status: number) => void;
+  /** Called after the response, or after an error. */
+  readonly close: () => void;
+}
+
+function sendOverHttp1({ host, path, headers }: Get, exchange: Exchange): void {
+  const { createConnection, onStatus, close } = exchange;
+  // Like the proxy, this accepts the bare line feeds of CGI scripts. The connection is not reused.
+  const options = {
+    createConnection,
+    path,
+    headers: { ...headers, host },
+    insecureHTTPParser: true,
+  };
+  requestHttp1(options, (response) => {
     onStatus(response.statusCode ?? 0);
     response.on("error", close).on("end", close).resume();
   })
     .on("error", close)
     .end();
+}
+
+function sendOverHttp2(
+  get: Get,
+  { createConnection, onStatus, close }: Exchange,
+): ClientHttp2Session {
+  const { host, path, headers, protocol } = get;
+  const session = connectHttp2("http://task", { createConnection }).on("error", close);
+  const scheme = protocol === "h2" ? "https" : "http";
+  session
+    .request({ ...headers, ":scheme": scheme, ":authority": host, ":path": path })
+    .on("response", (response) => onStatus(response[":status"] ?? 0))
+    .on("error", close)
+    .on("close", () => session.destroy())
+    .resume();
+  return session;
 }

@@ -26,7 +26,14 @@ describeWithLoopbackRange("the probes of a route", () => {
   afterEach(() => scope[Symbol.asyncDispose]());
 
   /** Starts one task for each status, as the revisions 1, 2 and so on. 0 refuses connections. */
-  async function startTrial(statuses: readonly number[], more: Partial<IngressRoute> = {}) {
+  async function startTrial(
+    statuses: readonly number[],
+    more: Partial<IngressRoute> = {},
+    respond = (response: ServerResponse, status: number): unknown =>
+      response.writeHead(status).end("body"),
+  ) {
+    // A probe can arrive after its test has ended.
+    const requests = received;
     const isHttp2 = more.options?.Protocol === "h2c";
     const tasks = await Promise.all(
       statuses.map(async (status, at) => {
@@ -34,8 +41,8 @@ describeWithLoopbackRange("the probes of a route", () => {
         server.on(
           "request",
           ({ method, url, headers }: IncomingMessage, response: ServerResponse) => {
-            received.push(`${method} ${headers.host ?? headers[":authority"]}${url}`);
-            response.writeHead(status).end("body");
+            requests.push(`${method} ${headers.host ?? headers[":authority"]}${url}`);
+            respond(response, status);
           },
         );
         await once(server.listen(0, host), "listening");
@@ -64,6 +71,17 @@ describeWithLoopbackRange("the probes of a route", () => {
       assert.deepEqual(results.sort(), ["1: 200,200,200", "2: 400,400,400", "3: 0,0,0"]);
       assert.equal(total, 0);
     });
+
+  it("read a status whose headers end in bare line feeds, as the proxy does", async () => {
+    const report = await startTrial([400], {}, ({ socket }, status) =>
+      socket?.end(`HTTP/1.1 ${status} Bad Request\nContent-Type: text/plain\n\nbody`),
+    );
+    const { statuses } = await until(
+      "a round has ended",
+      async () => (await report())?.probes?.[0],
+    );
+    assert.equal(statuses[0], 400);
+  });
 
   it("request the path that a visitor's request would have", async () => {
     const options = { RewritePrefix: "/v 2" };

@@ -54,6 +54,21 @@ it("compose up neither repeats nor fails on a schedule's earlier failed run, unl
   assert.equal(judge([failedAgain], ["report"], [job]).fails, true);
 });
 
+it("compose up does not fail on a schedule's earlier run that exited with an error", () => {
+  const Labels = { "kvorum.schedule": "@daily" };
+  const spec = { Name: "report", Labels, Mode: { ReplicatedJob: {} }, TaskTemplate: {} };
+  const task = {
+    ...{ id: "t", createIndex: 1, serviceId: "j", slot: 1, specIndex: 1, jobIteration: 1 },
+    desiredState: "shutdown",
+    reason: { by: "policy" },
+    status: { state: "failed", error: "", containerId: "c", pid: 1 },
+  };
+  const services = [{ id: "j", specIndex: 1, spec, job: { iteration: 1 } }];
+  const contents = { services, tasks: [task] } as unknown as NamespaceContents;
+  const [state = assert.fail()] = listServiceStates(contents, ["report"], contents);
+  assert.deepEqual([state.state, hasServiceFailed(state, [state], "ready")], ["failed", false]);
+});
+
 it("compose up --wait says once why a service is blocked", () => {
   const states = [
     { row: { spec: { Name: "db" } }, state: "blocked", detail: "confirm the restore" },

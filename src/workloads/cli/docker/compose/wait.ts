@@ -98,8 +98,9 @@ export function listServiceStates(
       const progress = getServiceProgress(row, tasks);
       const { state, lastExit } = progress;
       const isHistory = state !== "failed" && state !== "completed" && ended.has(lastExit?.id);
-      const job = before.services.find(({ id }) => id === row.id)?.job;
-      const hasFailedBefore = job?.failedAt !== undefined && job.iteration === row.job?.iteration;
+      const old = before.services.find(({ id }) => id === row.id);
+      const isSameRun = old?.job !== undefined && old.job.iteration === row.job?.iteration;
+      const hasFailedBefore = isSameRun && getServiceProgress(old, before.tasks).state === "failed";
       return { row, ...progress, hasFailedBefore, ...(isHistory && { lastExit: undefined }) };
     });
 }

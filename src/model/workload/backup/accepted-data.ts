@@ -23,6 +23,9 @@ export function acceptData(row: VolumeRow, dataId: string | undefined, now: numb
 /** Records the ID that a volume's node has read. One that cannot be read changes nothing. */
 export function noteFoundData(row: VolumeRow, dataId: string | undefined, now: number): VolumeRow {
   if (dataId === undefined) return row;
+  // A restore writes its job's ID. If it is interrupted, its cleanup can still finish the commit.
+  if (dataId === row.backup?.outcome?.jobId && dataId !== row.backup.data?.id)
+    return acceptData(row, dataId, now);
   const { id = dataId, since = now } = row.backup?.data ?? {};
   const data = { id, since, ...(dataId !== id && { foundId: dataId }) };
   return { ...row, backup: { ...row.backup, data } };

@@ -157,7 +157,6 @@ export class VolumeBackupRunner {
   async #run(grant: BackupGrant, lease: JobLease): Promise<void> {
     const { logger } = this.#options;
     const { volume, job } = grant;
-    const { signal } = this.#scope;
     const fields = { volume: getVolumeDisplayName(volume), kind: job.kind };
     this.#scope.spawn("backup lease", () => lease.keepAlive());
     const perform = job.kind === "backup" ? backUpVolume : restoreVolume;
@@ -174,7 +173,7 @@ export class VolumeBackupRunner {
       logger.error("Backup job failed", { ...fields, error });
       // If this fails too, the volume stays held, and `#recover` tries again.
       if (job.kind === "restore" && lease.hasStoppedTasks)
-        await cleanUpRestore(this.#options, volume, job.id, signal);
+        await this.#cleanUp(volume, job, lease, lease.hasBegunCommit);
       result = { error, errorCode: encodeReason(reason), mayHaveCommitted: lease.hasBegunCommit };
     }
     if (job.kind === "restore") await this.#options.refreshInventory().catch(crashOnBug);
@@ -187,11 +186,26 @@ export class VolumeBackupRunner {
     if (mayHaveCommitted) {
       // The assignments may be older than the end of the job.
       await lease.renew();
-      await cleanUpRestore(this.#options, row, job.id, lease.signal);
+      await this.#cleanUp(row, job, lease, true);
       await this.#options.refreshInventory().catch(crashOnBug);
     }
     const reason = quote(`the ${job.kind} was interrupted`);
     await lease.finish({ ...encodeError(reason), mayHaveCommitted });
+  }
+
+  /** Cleans up after a failed restore. If its disk is away, the tasks wait for the operator. */
+  async #cleanUp(
+    row: VolumeRow,
+    job: BackupJob,
+    lease: JobLease,
+    mayHaveCommitted: boolean,
+  ): Promise<void> {
+    const { signal } = this.#scope;
+    const mayBeMixed = mayHaveCommitted && job.replaces === true;
+    // The cleanup cannot finish a commit on a disk that is mounted only later.
+    if (mayBeMixed && (await this.#options.findMissingData(row, signal)) !== undefined)
+      await lease.renew({ marksUnusable: true });
+    await cleanUpRestore(this.#options, row, job.id, signal);
   }
 }
 

@@ -215,7 +215,8 @@ function failRestore(tx: Transaction, row: VolumeRow, job: BackupJob, result: Ba
     if (other.backup?.job !== undefined)
       recordOutcome(tx, other, other.backup.job, encodeError(quote(error)));
   const warning = quote("The volume has either its earlier data or the whole backup.");
-  recordOutcome(tx, row, job, isUncertain ? { ...result, ...encodeWarnings([warning]) } : result);
+  const isWhole = isUncertain && row.backup?.recovery?.id !== job.id;
+  recordOutcome(tx, row, job, isWhole ? { ...result, ...encodeWarnings([warning]) } : result);
   returnToPreviousNode(tx, requireVolume(tx.view, row.id), job);
 }
 

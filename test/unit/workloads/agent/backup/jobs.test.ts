@@ -402,6 +402,42 @@ describe("a volume with an empty directory in place of its data", () => {
   });
 });
 
+describe("a restore whose node loses power while it replaces the files", () => {
+  async function interruptRestore(fixture: Fixture, missingData?: TaskError): Promise<void> {
+    await fixture.request("backup");
+    fixture.onCommit = hang;
+    await fixture.request("restore", { replaces: true });
+    await fixture.stopAgent();
+    await fixture.skip(2 * BACKUP_LEASE_MS);
+    fixture.missingData = missingData;
+    fixture.onCommit = async () => fixture.swarm.counts.clear();
+    fixture.swarm.counts.clear();
+    await fixture.startAgent();
+    await fixture.run(1_000);
+    assert.equal(fixture.row.backup?.outcome?.error, "the restore was interrupted");
+  }
+
+  it("starts the task on the finished files, and accepts them", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await interruptRestore(fixture);
+    await fixture.startTask();
+    assert.deepEqual([fixture.swarm.hosts("db"), fixture.problems], [fixture.host, ""]);
+  });
+
+  it("starts no task on a disk that was mounted after the cleanup", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await interruptRestore(fixture, new TaskError("the disk is not mounted"));
+    fixture.missingData = undefined;
+    await fixture.run(2_000);
+    assert.equal(fixture.swarm.hosts("db"), "");
+    assert.match(fixture.swarm.pending(), /its restore did not finish/);
+    assert.equal(fixture.row.backup?.outcome?.warnings, undefined);
+
+    assert.equal(await fixture.request("restore", { replaces: true }), undefined);
+    assert.deepEqual([fixture.swarm.hosts("db"), fixture.problems], [fixture.host, ""]);
+  });
+});
+
 describe("a restore of the newest backup", () => {
   it("dates the missing writes from the start of the backup's job", async () => {
     await using fixture = await Fixture.create(STOP);

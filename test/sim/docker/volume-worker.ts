@@ -20,6 +20,7 @@ interface Worker {
 /** The record that makes a copy unusable, because its program was running while it was read. */
 export const TORN = "torn";
 const stagedContents = new WeakMap<string[], readonly string[]>();
+const dataIds = new WeakMap<string[], string>();
 const LINK_FAILURE_CHANCE = 0.1;
 /** The senders of each world that wait for a receiver, by the key of their link. */
 const sendersByWorld = new WeakMap<Scheduler, Map<string, Worker>>();
@@ -79,7 +80,14 @@ function runBackupJob(
 ): void {
   const finish = (event: WorkerEvent): void =>
     container.after(engine.random.between(10, 500), () => print({ ...event, warnings: [] }));
-  if (job.kind === "commit") contents.splice(0, Infinity, ...(stagedContents.get(contents) ?? []));
+  if (job.kind === "commit") {
+    contents.splice(0, Infinity, ...(stagedContents.get(contents) ?? []));
+    dataIds.set(contents, job.id);
+  }
+  if (job.kind === "identify" && !dataIds.has(contents)) dataIds.set(contents, job.newId);
+  const dataId = dataIds.get(contents);
+  if (job.kind === "identify" || (job.kind === "verify" && job.dataId === dataId))
+    return finish({ dataId });
   if (job.kind !== "send" && job.kind !== "stage")
     return finish({ isEmpty: contents.length === 0 });
   const isInUse = engine
@@ -90,7 +98,8 @@ function runBackupJob(
     records,
     finish(received = records) {
       stagedContents.set(contents, [...received, "restored"]);
-      finish({ isConsistent: !received.includes(TORN) });
+      const isConsistent = !received.includes(TORN);
+      finish({ isConsistent, ...(job.kind === "stage" && { dataId: job.id }) });
     },
   });
   print({ endpoint: { ...listen, port: engine.allocatePort() } });

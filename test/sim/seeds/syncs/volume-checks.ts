@@ -7,6 +7,7 @@ import {
   commitStagedContents,
   ensureDataId,
   loadFileCalls,
+  markDataId,
   stageContents,
   type Tree,
   TreeExtractor,
@@ -35,6 +36,9 @@ export const CHECKS: SyncChecks = {
     const tree: Tree = createTree(directory, { ...(await requireCalls()), writeXattr });
     ensureDataId(tree, "id");
     assert.equal(writeXattr.mock.callCount(), 1);
+    tracker.assertSynced(tree.root);
+    // The mock stores no attribute, so the ID needs a marker file.
+    markDataId(tree, "id");
     tracker.assertSynced(tree.root);
   },
   "workloads/agent/archive/replace.ts": async (directory, tracker, t) => {

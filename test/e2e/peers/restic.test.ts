@@ -152,7 +152,7 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     const [oldest = assert.fail()] = await repository.list(signal);
     const toUrl = (path: string): string => new URL(`../../../src/${path}`, import.meta.url).href;
     const script = `
-      const { BackupRepository } = await import("${toUrl("agent/backup/repository.ts")}");
+      const { BackupRepository } = await import("${toUrl("workloads/agent/backup/repository.ts")}");
       const { realClock: clock } = await import("${toUrl("lib/platform/index.ts")}");
       async function* stall() {
         yield Buffer.alloc(1_000_000);

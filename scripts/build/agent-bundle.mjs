@@ -138,7 +138,7 @@ async function convertChunk(text, ids) {
     target: "node20",
     minifySyntax: true,
     minifyWhitespace: true,
-    lineLimit: 120,
+    lineLimit: 240,
     supported: { "dynamic-import": false },
   });
   if (/require\("\.\/chunk-|__now\(|module\.exports=__toCommonJS/.test(code))

@@ -146,7 +146,7 @@ const cliOptions = {
   // the source.
   minifyWhitespace: true,
   minifySyntax: true,
-  lineLimit: 120,
+  lineLimit: 240,
   supported: { "dynamic-import": false },
   define: { "import.meta.url": "__url" },
   // Wrap the bundle here, because wrapping it in the loader would copy the source in memory.
@@ -169,7 +169,7 @@ const libraryOptions = {
   banner: esmBanner,
   minifySyntax: true,
   minifyWhitespace: true,
-  lineLimit: 120,
+  lineLimit: 240,
 };
 // The UI is built at the same time, because the agent's bundle leaves a core idle.
 const uiBuild = buildUi(root);
@@ -202,14 +202,14 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
     define: { "process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED": '"true"' },
     // Our own bundles keep their names for stack traces, but this one has none of our code.
     minify: true,
-    lineLimit: 120,
+    lineLimit: 240,
   }),
   build({
     ...options,
     entryPoints: ["src/workloads/agent/transfer/worker-main.ts"],
     minifySyntax: true,
     minifyWhitespace: true,
-    lineLimit: 120,
+    lineLimit: 240,
     format: "cjs",
     sourcemap: false,
     supported: { "dynamic-import": false },
@@ -219,7 +219,7 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
     entryPoints: [`src/workloads/agent/network/ingress/${PASSWORD_WORKER}`],
     minifySyntax: true,
     minifyWhitespace: true,
-    lineLimit: 120,
+    lineLimit: 240,
     format: "esm",
     sourcemap: false,
     banner: esmBanner,
@@ -239,7 +239,7 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
       plugins: [directImports()],
       minifySyntax: true,
       minifyWhitespace: true,
-      lineLimit: 120,
+      lineLimit: 240,
     }),
   ),
 ]);

@@ -60,7 +60,7 @@ export class WatchManager implements AsyncDisposable {
   readonly #checkpoints: WatchCheckpointStore;
   readonly #running = new Map<string, Running>();
   readonly #slots: ConcurrencyLimiter;
-  /** Aborted to end the pauses of all watches. */
+  /** Aborting this cancels the retry backoff of every watch. */
   #wake = new AbortController();
   #closed = false;
 

@@ -352,7 +352,7 @@ export interface JobRun {
    * still active.
    */
   readonly skippedAt?: number;
-  /** For a scheduled job: the latest due times that have had their run, in ascending order. */
+  /** The most recent scheduled times for which a run was started, in ascending order. */
   readonly dueTimes?: readonly number[];
   /**
    * The number of completions that this run requires. This field is set only if a user edited the

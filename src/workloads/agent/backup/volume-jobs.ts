@@ -342,7 +342,7 @@ async function saveReplacedFiles(
   }
 }
 
-/** Names a newer backup that a restore has passed over, because its data was not accepted. */
+/** Warns of a newer backup that the restore skipped, because its data ID is not accepted. */
 function listUnacceptedWarnings(
   stored: readonly StoredBackup[],
   chosen: StoredBackup,

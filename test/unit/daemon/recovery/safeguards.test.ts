@@ -121,7 +121,7 @@ describe("the histories of a recovery", () => {
       assert.equal(groupHistories(list).length, 2);
   });
 
-  it("need a choice if another has a server beside its backup, although one has a leader", async () => {
+  it("need an explicit choice if one has a leader and another has a server and a backup", async () => {
     const leader: Source = { ...server("s1", "a1"), condition: "leader" };
     const rivals = [server("s2", "x1"), backup("b", "x1")].map((each) => inEpoch("other.0", each));
     assert.equal((await plan([leader, ...rivals])).kind, "choose");

@@ -141,7 +141,7 @@ describe("a volume's row", () => {
       assert.match(await host.start({ mounts: {} }), UNMOUNTED);
     });
 
-  it("names a disk below the directory, so that it outlasts compose down", async (test) => {
+  it("records a nested mount, so that the check survives compose down", async (test) => {
     const host = new DiskHost(test);
     await host.start({ mounts: { "srv/data/files": "n" } });
     assert.equal(parseDiskRecord(host.row), join(host.root, "srv/data/files"));

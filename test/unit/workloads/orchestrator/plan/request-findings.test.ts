@@ -85,7 +85,7 @@ describe("an order that has failed only on the new revision [slow]", () => {
     assert.equal(site.status.state, "completed");
   });
 
-  it("keeps the old replicas until the deadline, if no further order comes", async () => {
+  it("completes if the request that failed once is not repeated", async () => {
     await using site = await failOneOrder();
     assert.equal(await site.finish(), "completed");
   });

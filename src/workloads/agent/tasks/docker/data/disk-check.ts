@@ -72,7 +72,7 @@ interface DiskUse extends Pick<DiskRecord, "key" | "propagates" | "adoptedAt"> {
 export class DiskChecker {
   readonly #options: DiskCheckOptions;
   readonly #job: RecurringTask;
-  /** The running tasks whose disks may have no record, because an earlier release started them. */
+  /** The running tasks whose disks may have no record, because 0.8.0 started them. */
   readonly #running = new Map<string, TaskRow>();
   #volumes: readonly VolumeRow[] = [];
   #unrecorded: ReadonlyMap<string, VolumeRow> = new Map();
@@ -183,7 +183,7 @@ export class DiskChecker {
     const isSupplied = isRequired && (mountPoint === undefined || isVolumeBackedUp(row));
     if (isSupplied && path.directory?.contents === "absent")
       return wait(explain("fix-mount", { command }));
-    // Only a task's labels tell whether an earlier release has recorded more.
+    // Wait for a task: only its labels list the mount points that 0.8.0 recorded.
     if (task === undefined && record === undefined && mountPoint !== undefined) return undefined;
     const layout = await this.#record(use);
     if (layout !== undefined && isRequired) this.#report(row, layout);
@@ -297,7 +297,7 @@ export class DiskChecker {
   }
 }
 
-/** Reports whether mounts in a directory pass between the host and the container. */
+/** Reports whether a bind mount uses shared or slave mount propagation. */
 function hasPropagation({ BindOptions }: Mount): boolean {
   return /^r?(shared|slave)$/.test(BindOptions?.Propagation ?? "");
 }

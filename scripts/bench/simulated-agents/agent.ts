@@ -68,7 +68,7 @@ export class SimulatedAgent {
         advertise: "",
       }),
     );
-    const list = new ServerList(platform.random);
+    const list = new ServerList(platform);
     list.update(servers);
     const noServersError = (): Error & never => {
       throw new Error("there is always a server");

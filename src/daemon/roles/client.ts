@@ -76,7 +76,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       );
     scope.use(pools.lan);
     stopping.checkpoint();
-    const servers = new ServerList(platform.random);
+    const servers = new ServerList(platform);
     const { clock, jobs } = platform;
     scope.use(reportOverdueJobs(pools.lan, platform));
     scope.use(

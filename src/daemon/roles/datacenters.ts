@@ -95,7 +95,7 @@ export class WanDatacenterRouter implements DatacenterRouter {
   }
 
   #newBackend(datacenter: string): { readonly servers: ServerList; readonly backend: RpcBackend } {
-    const servers = new ServerList(this.#deps.platform.random);
+    const servers = new ServerList(this.#deps.platform);
     return {
       servers,
       backend: new RemoteBackend({

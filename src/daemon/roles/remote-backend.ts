@@ -15,10 +15,10 @@ import {
   WAIT_TIMEOUT_FACTOR,
 } from "../../model/index.ts";
 import { ReadFloor, type ReadFloors } from "../../server/index.ts";
-import { LeaderFinder } from "./leader-finder.ts";
-import { NearServerFinder, type NearServerOptions } from "./near-servers.ts";
+import { LeaderFinder } from "./failover/leader-finder.ts";
+import { NearServerFinder, type NearServerOptions } from "./failover/near-servers.ts";
+import { StallDetector } from "./failover/stall-detector.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
-import { StallDetector } from "./stall-detector.ts";
 
 /** Maximum pause before retrying after every server has failed. Comparable to Consul's jitter. */
 const MAX_RPC_RETRY_DELAY_MS = 200;
@@ -45,6 +45,14 @@ export interface RemoteBackendOptions extends Pick<NearServerOptions, "getRoundT
   readonly readFloors?: ReadFloors | undefined;
 }
 
+/** Lets a caller keep state on one server. */
+export interface CallRoute {
+  /** The only server to call. The call makes one attempt, and fails if that server stalls. */
+  readonly pinned?: KnownServer;
+  /** Called with the server that has answered, before the call resolves. */
+  readonly onAnswer?: (server: KnownServer) => void;
+}
+
 interface RetryPolicy {
   /** Whether the call may be retried if its outcome is unknown. */
   readonly isIdempotent: boolean;
@@ -57,6 +65,7 @@ interface RetryPolicy {
   readonly plain?: boolean;
   /** The server for the first attempt, if not the first of the list. */
   readonly preferred?: KnownServer | undefined;
+  readonly route?: CallRoute | undefined;
 }
 
 /**
@@ -79,10 +88,16 @@ export class RemoteBackend implements RpcBackend {
     this.#floor = new ReadFloor(options.datacenter, options.readFloors);
   }
 
+  /** See `ServerList.isOutage`. */
+  get isOutage(): boolean {
+    return this.#options.servers.isOutage;
+  }
+
   call<M extends MethodName>(
     method: M,
     request: MethodRequest<M>,
     onCancel?: (cancel: () => void) => void,
+    route?: CallRoute,
   ): Promise<MethodResponse<M>> {
     const { rpc, datacenter, platform } = this.#options;
     const began = platform.clock.now();
@@ -96,16 +111,18 @@ export class RemoteBackend implements RpcBackend {
       by === "state"
         ? !isBlocking && options?.consistency !== "stale"
         : by === "leader" && isDrained;
-    const preferred = needsLeader ? this.#leaders.chooseServer(began) : undefined;
+    const preferred =
+      route?.pinned ?? (needsLeader ? this.#leaders.chooseServer(began) : undefined);
     const mayMove = isIdempotent ? timeoutMs === RPC_TIMEOUT_MS : getWriteId(request) !== undefined;
     const interrupt = mayMove ? cancelAttempt : undefined;
     // Reports and streams can be long polls.
     const mayWait = isBlocking || (!isIdempotent && !isDrained);
-    return this.#callWithRetries({ isIdempotent, isBlocking, gone, preferred }, async (server) => {
+    const policy = { isIdempotent, isBlocking, gone, preferred, route };
+    return this.#callWithRetries(policy, async (server, movedAt) => {
       const adjusted = isBlocking
         ? this.#withRemainingWait(request, platform.clock.now() - began)
         : { request, waitMs: 0 };
-      const id = this.#stalls.begin({ server, isBlocking: mayWait, interrupt });
+      const id = this.#stalls.begin({ server, isBlocking: mayWait, movedAt, interrupt });
       try {
         return await this.#floor.call(method, adjusted.request, (sent) =>
           rpc.call({ address: server.address, datacenter }, method, sent, {
@@ -122,7 +139,7 @@ export class RemoteBackend implements RpcBackend {
   /** Shuffles the servers, and moves on if the new first one is silent or has no leader. */
   rebalance(): void {
     const { servers } = this.#options;
-    this.#near.shuffle();
+    servers.shuffle();
     if (servers.first !== undefined) this.#stalls.check(servers.first);
   }
 
@@ -161,22 +178,33 @@ export class RemoteBackend implements RpcBackend {
 
   async #callWithRetries<T>(
     call: RetryPolicy,
-    run: (server: KnownServer) => Promise<T>,
+    run: (server: KnownServer, movedAt: number | undefined) => Promise<T>,
   ): Promise<T> {
     const { servers, platform, holdMs, noServersError } = this.#options;
     let failingSince: number | undefined;
-    for (let tried = 1; ; tried++) {
-      const server = (tried === 1 ? call.preferred : undefined) ?? servers.first;
+    let movedAt: number | undefined;
+    /** The servers that have failed this call since its last pause. */
+    let failed: readonly string[] = [];
+    const findUntried = (): KnownServer | undefined =>
+      servers.all.find(({ name }) => !failed.includes(name));
+    const isPinned = call.route?.pinned !== undefined;
+    for (let server = call.preferred ?? servers.first; ; server = findUntried() ?? servers.first) {
       if (server === undefined) throw noServersError();
       const began = platform.clock.now();
       try {
-        const response = await run(server);
+        const response = await run(server, movedAt);
+        this.#stalls.recordReply(server);
         const meta = (response as { readonly meta?: ReadMeta } | undefined)?.meta;
         if (meta?.knownLeader === false) this.#stalls.check(server);
+        call.route?.onAnswer?.(server);
         return response;
       } catch (error) {
         const isInterrupted = error instanceof CancelledError && !call.gone();
-        if (isInterrupted && call.isIdempotent) continue;
+        if (isInterrupted && call.isIdempotent && !isPinned) {
+          movedAt = platform.clock.now();
+          failed = [];
+          continue;
+        }
         if (isInterrupted)
           throw new KvorumError(
             "leadership-lost",
@@ -187,7 +215,10 @@ export class RemoteBackend implements RpcBackend {
         const broken = error instanceof ConnectionLostError;
         if (call.gone()) throw error;
         this.#options.onFailure?.();
-        if (unsent || broken || error.code === "no-leader") servers.markFailed(server);
+        if (unsent || broken || error.code === "no-leader") {
+          servers.recordFailure(server);
+          this.#stalls.check(server);
+        }
         const now = platform.clock.now();
         // A blocking query may have waited a long time before its server failed. In that case,
         // start the retry timeout now rather than at the start of the call.
@@ -195,6 +226,7 @@ export class RemoteBackend implements RpcBackend {
         if (failingSince === undefined || now - began > holdMs)
           failingSince = hasWaited ? now : began;
         const mayRetry =
+          !isPinned &&
           call.isBodyConsumed?.() !== true &&
           (unsent || (broken && call.isIdempotent)) &&
           now - failingSince < holdMs;
@@ -208,7 +240,10 @@ export class RemoteBackend implements RpcBackend {
               detail: error.detail,
             },
           );
-        if (tried % Math.max(1, servers.size) === 0) await this.#pause();
+        failed = [...failed, server.name];
+        if (findUntried() !== undefined) continue;
+        failed = [];
+        await this.#pause();
       }
     }
   }

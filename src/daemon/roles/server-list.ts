@@ -1,5 +1,13 @@
-import type { RandomSource } from "../../lib/platform/index.ts";
+import type { Clock, RandomSource } from "../../lib/platform/index.ts";
 import { shuffleInPlace } from "../../lib/util/collections/shuffle.ts";
+import {
+  addFailure,
+  compareHealth,
+  hasLeader,
+  rankServers,
+  type ServerFacts,
+  type ServerHealth,
+} from "./failover/server-ranking.ts";
 
 /** A server that can handle RPCs. */
 export interface KnownServer {
@@ -8,71 +16,113 @@ export interface KnownServer {
   readonly address: string;
 }
 
-/**
- * The servers in the order in which to try them. The order is random to spread load, and failed
- * servers move to the end.
- */
-export class ServerList {
-  readonly #random: Pick<RandomSource, "int">;
-  #servers: KnownServer[] = [];
-  #leader: KnownServer | undefined;
+interface Entry extends ServerFacts {
+  readonly server: KnownServer;
+}
 
-  constructor(random: Pick<RandomSource, "int">) {
-    this.#random = random;
+interface ServerListPlatform {
+  readonly clock: Pick<Clock, "now">;
+  readonly random: Pick<RandomSource, "int">;
+}
+
+/** Collects the facts about each server, and keeps the servers in the order of `rankServers`. */
+export class ServerList {
+  readonly #platform: ServerListPlatform;
+  /** In a random order, which spreads the agents over equally good servers. */
+  #shuffled: Entry[] = [];
+  #ranked: readonly Entry[] = [];
+  #leaderAddress: string | undefined;
+
+  constructor(platform: ServerListPlatform) {
+    this.#platform = platform;
   }
 
   get size(): number {
-    return this.#servers.length;
+    return this.#ranked.length;
   }
 
   /** The server to try next, or `undefined` if none is known. */
   get first(): KnownServer | undefined {
-    return this.#servers[0];
-  }
-
-  /** The server that was last found to be the leader, unless it has failed or left since. */
-  get leader(): KnownServer | undefined {
-    return this.#leader;
-  }
-
-  setLeader(address: string | undefined): void {
-    this.#leader = this.#servers.find((server) => server.address === address);
+    return this.#ranked[0]?.server;
   }
 
   /** All servers, in the order in which to try them. */
   get all(): readonly KnownServer[] {
-    return [...this.#servers];
+    return this.#ranked.map(({ server }) => server);
+  }
+
+  /** Whether no server is known, or each one was silent or had no leader at its last probe. */
+  get isOutage(): boolean {
+    return !hasLeader(this.#ranked[0]?.health ?? "silent");
+  }
+
+  /** The server that was last found to be the leader, unless it has failed or another is healthier. */
+  get leader(): KnownServer | undefined {
+    const leader = this.#ranked.find(({ server }) => server.address === this.#leaderAddress);
+    const best = this.#ranked[0]?.health ?? "silent";
+    return leader && compareHealth(leader.health, best) === 0 ? leader.server : undefined;
+  }
+
+  setLeader(address: string | undefined): void {
+    this.#leaderAddress = address;
+  }
+
+  /** Returns the result of a server's last probe. A server that has left is silent. */
+  getHealth({ name }: KnownServer): ServerHealth {
+    return this.#find(name)?.health ?? "silent";
   }
 
   /**
    * Replaces the set of servers. Known servers keep their order, and new ones are inserted at
-   * random positions.
+   * random positions. A server with a new address loses its facts.
    */
   update(servers: readonly KnownServer[]): void {
-    const now = new Map(servers.map((server) => [server.name, server]));
-    this.#servers = this.#servers.flatMap(({ name }) => now.get(name) ?? []);
-    const known = new Set(this.#servers.map(({ name }) => name));
-    for (const server of servers)
-      if (!known.has(server.name))
-        this.#servers.splice(this.#random.int(this.#servers.length + 1), 0, server);
-    this.setLeader(this.#leader?.address);
+    const current = new Map(servers.map((server) => [server.name, server]));
+    this.#shuffled = this.#shuffled.flatMap((entry): Entry | [] => {
+      const server = current.get(entry.server.name);
+      if (server === undefined) return [];
+      return server.address === entry.server.address ? entry : { server, health: "healthy" };
+    });
+    for (const server of servers) {
+      if (this.#find(server.name) !== undefined) continue;
+      const at = this.#platform.random.int(this.#shuffled.length + 1);
+      this.#shuffled.splice(at, 0, { server, health: "healthy" });
+    }
+    this.#rank();
   }
 
-  /** Moves a failed server to the end of the list. */
-  markFailed({ name }: KnownServer): void {
-    if (this.#leader?.name === name) this.#leader = undefined;
-    const at = this.#servers.findIndex((server) => server.name === name);
-    if (at >= 0) this.#servers.push(...this.#servers.splice(at, 1));
+  /** Records an observation. It also ends the failure periods that have passed. */
+  record({ name }: KnownServer, facts: Partial<Omit<ServerFacts, "failure">>): void {
+    this.#shuffled = this.#shuffled.map((entry) =>
+      entry.server.name === name ? { ...entry, ...facts } : entry,
+    );
+    this.#rank();
   }
 
-  /** Moves a server to the start of the list. */
-  prefer({ name }: KnownServer): void {
-    const at = this.#servers.findIndex((server) => server.name === name);
-    if (at >= 0) this.#servers.unshift(...this.#servers.splice(at, 1));
+  /**
+   * Records a failed or stalled call. The server also loses its place in the shuffle, so that the
+   * agent returns to it only if it is better than the others.
+   */
+  recordFailure({ name, address }: KnownServer): void {
+    if (this.#leaderAddress === address) this.#leaderAddress = undefined;
+    const entry = this.#find(name);
+    if (entry === undefined) return;
+    const failure = addFailure(entry.failure, this.#platform.clock.now());
+    this.#shuffled = [...this.#shuffled.filter((other) => other !== entry), { ...entry, failure }];
+    this.#rank();
   }
 
-  /** Shuffles the servers uniformly. */
+  /** Shuffles equally good servers uniformly. */
   shuffle(): void {
-    shuffleInPlace(this.#servers, (below) => this.#random.int(below));
+    shuffleInPlace(this.#shuffled, (below) => this.#platform.random.int(below));
+    this.#rank();
+  }
+
+  #find(name: string): Entry | undefined {
+    return this.#shuffled.find(({ server }) => server.name === name);
+  }
+
+  #rank(): void {
+    this.#ranked = rankServers(this.#shuffled, this.#platform.clock.now());
   }
 }

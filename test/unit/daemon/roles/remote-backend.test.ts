@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import {
+  type CallRoute,
   RemoteBackend,
   type RemoteBackendOptions,
 } from "../../../../src/daemon/roles/remote-backend.ts";
@@ -18,18 +19,18 @@ const random = { int: () => 0, bytes: (count: number) => new Uint8Array(count) }
 
 describe("ServerList", () => {
   it("keeps the order of known servers, inserts new ones and moves failed ones to the end", () => {
-    const list = new ServerList(random);
+    const list = new ServerList({ random, clock: { now: () => 0 as never } });
     const [a, b, c] = ["a", "b", "c"].map((name) => ({ name, address: `${name}:1` }));
     assert.ok(a !== undefined && b !== undefined && c !== undefined);
     list.update([b, a]);
     assert.equal(list.first?.name, "a");
-    list.markFailed(a);
+    list.recordFailure(a);
     assert.equal(list.first?.name, "b");
     list.update([{ ...b, address: "b:2" }, a]);
     assert.equal(list.first?.address, "b:2");
     list.update([a]);
     assert.deepEqual([list.first?.name, list.size], ["a", 1]);
-    list.markFailed(c);
+    list.recordFailure(c);
     list.update([]);
     assert.equal(list.first, undefined);
   });
@@ -45,11 +46,11 @@ describe("RemoteBackend", () => {
   beforeEach(async () => {
     scope = new Scope();
     servers = [await startRpc(scope, 1), await startRpc(scope, 2)];
-    list = new ServerList(random);
     const platform = {
       ...createRealPlatform(scope, { log: { level: "error", write: () => undefined } }),
       random,
     };
+    list = new ServerList(platform);
     const rpc = scope.use(
       await RpcTransport.start({
         platform,
@@ -337,6 +338,45 @@ describe("RemoteBackend", () => {
       message: "rpc error making call: EOF",
     });
   });
+
+  it("names the server that has answered, and keeps a pinned call on its server", async () => {
+    servers[0]?.serve(createFakeBackend({ "Status.Leader": async () => "one" }));
+    servers[1]?.serve(createFakeBackend({ "Status.Leader": async () => "two" }));
+    addServers();
+    const answered: string[] = [];
+    const ask = (route: CallRoute) =>
+      remote.call("Status.Leader", { datacenter: "" }, undefined, route);
+    const pinned = list.all[1] ?? assert.fail();
+    assert.equal(await ask({ pinned }), "one");
+    await servers[0]?.[Symbol.asyncDispose]();
+    await assert.rejects(ask({ pinned }), { message: /^rpc error / });
+    assert.equal(await ask({ onAnswer: ({ name }) => answered.push(name) }), "two");
+    assert.deepEqual(answered, ["s2"]);
+  });
+
+  for (const count of [1, 2])
+    it(`knows when none of ${count} servers has a leader, and when that ends`, async () => {
+      let leader = "";
+      const waitForever = () => new Promise<never>(() => undefined);
+      servers.length = count;
+      servers[0]?.serve(
+        createFakeBackend({ "Status.Leader": async () => leader, "Session.Destroy": waitForever }),
+      );
+      servers[1]?.serve(
+        createFakeBackend({ "Status.Leader": waitForever, "Session.Destroy": waitForever }),
+      );
+      addServers();
+      assert.equal(remote.isOutage, false);
+      let cancel = (): void => undefined;
+      const call = remote.call("Session.Destroy", { id: "x", options: WRITE }, (run) => {
+        cancel = run;
+      });
+      await until("the outage is known", () => remote.isOutage);
+      cancel();
+      await assert.rejects(call);
+      leader = "leader";
+      await until("the outage has ended", () => !remote.isOutage);
+    });
 
   it("fails after the retry timeout when no server is reachable", async () => {
     addServers();

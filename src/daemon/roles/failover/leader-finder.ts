@@ -1,7 +1,7 @@
-import type { RpcTransport } from "../../cluster/rpc/index.ts";
-import { crashOnBug } from "../../lib/util/assert.ts";
-import { runInBackground } from "../../lib/util/async/background.ts";
-import type { KnownServer, ServerList } from "./server-list.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
+import type { KnownServer } from "../server-list.ts";
+import { type ProbeOptions, probeServer } from "./server-probe.ts";
 
 /**
  * An agent looks for the leader after this many calls that need it, if it makes them within the
@@ -11,23 +11,17 @@ const CALLS_PER_SEARCH = 10;
 const CALL_WINDOW_MS = 5_000;
 const LEADER_SEARCH_INTERVAL_MS = 1_000;
 
-interface LeaderFinderOptions {
-  readonly rpc: RpcTransport;
-  readonly servers: ServerList;
-  readonly datacenter: string;
-}
-
 /**
  * Lets a busy agent call the leader directly instead of through a follower. The result is only a
  * hint: a server that is no longer the leader forwards the call, as any follower does.
  */
 export class LeaderFinder {
-  readonly #options: LeaderFinderOptions;
+  readonly #options: ProbeOptions;
   #windowEnd = Number.NEGATIVE_INFINITY;
   #nextSearchAt = Number.NEGATIVE_INFINITY;
   #calls = 0;
 
-  constructor(options: LeaderFinderOptions) {
+  constructor(options: ProbeOptions) {
     this.#options = options;
   }
 
@@ -63,13 +57,12 @@ export class LeaderFinder {
 
   /** Returns the address of a server's leader, or `undefined` if the server is unknown or silent. */
   async #askForLeader(address: string | undefined): Promise<string | undefined> {
-    const { rpc, servers, datacenter } = this.#options;
-    if (address === undefined || !servers.all.some((known) => known.address === address))
-      return undefined;
-    const options = { timeoutMs: LEADER_SEARCH_INTERVAL_MS / 2 };
-    const leader = await rpc
-      .call({ address, datacenter }, "Status.Leader", { datacenter: "" }, options)
-      .catch(crashOnBug);
-    return leader ?? undefined;
+    const { servers } = this.#options;
+    const server = servers.all.find((known) => known.address === address);
+    if (server === undefined) return undefined;
+    const { health, leader } = await probeServer(this.#options, server);
+    // A bad result counts only in comparison with the other servers, as in `StallDetector`.
+    if (health === "healthy") servers.record(server, { health });
+    return leader;
   }
 }

@@ -31,6 +31,20 @@ export {
   TransportError,
   type UndoPlan,
 } from "./api/client/index.ts";
+export type {
+  ChangeOptions,
+  KeyChange,
+  KeyChangeOptions,
+  KeyEvent,
+  Mirror,
+  MirrorOptions,
+  SettingsDocument,
+  SettingsMirror,
+  SettingsOptions,
+  SettingsSchema,
+  WatchOptions,
+  WatchRequest,
+} from "./api/mirror/index.ts";
 export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";
 export type { JsonValue } from "./lib/util/json.ts";
 export type { AgentApi } from "./library/apis/agent.ts";
@@ -56,19 +70,10 @@ export type {
 export type { ServiceCallOptions } from "./library/calls/custom-call.ts";
 export type { ServiceFetchOptions } from "./library/calls/fetch.ts";
 export type { RetryOptions } from "./library/calls/service-call.ts";
-export type {
-  ChangeOptions,
-  KeyChange,
-  KeyChangeOptions,
-  KeyEvent,
-  ServiceChange,
-  ServiceEvent,
-} from "./library/changes.ts";
 export { Client } from "./library/client.ts";
 export type { DrainOptions } from "./library/drain.ts";
 export type { ElectionOptions } from "./library/election.ts";
 export type { FencedLock, Lock, LockOptions } from "./library/lock.ts";
-export type { Mirror, MirrorOptions } from "./library/mirror.ts";
 export type {
   Registration,
   RegistrationDefinition,
@@ -81,7 +86,5 @@ export type {
   ResolverOptions,
   ServiceResolver,
 } from "./library/resolver.ts";
-export type { SettingsDocument, SettingsSchema } from "./library/settings/schema.ts";
-export type { SettingsMirror, SettingsOptions } from "./library/settings/settings.ts";
+export type { ServiceChange, ServiceEvent } from "./library/service-changes.ts";
 export type { KeyUpdate } from "./library/update.ts";
-export type { WatchOptions, WatchRequest } from "./library/watch.ts";

@@ -8,6 +8,26 @@ import {
   type KvPair,
   rejectUnknownFields,
 } from "../api/client/index.ts";
+import {
+  type ChangeOptions,
+  createFeed,
+  decodeKeyEvent,
+  type KeyChangeOptions,
+  type KeyEvent,
+  type Mirror,
+  type MirrorOptions,
+  mirrorPrefix,
+  mirrorSettings,
+  type SettingsMirror,
+  type SettingsOptions,
+  type SettingsSchema,
+  startCancelable,
+  streamChanges,
+  type WatchOptions,
+  type WatchRequest,
+  watchEntries,
+  watchQuery,
+} from "../api/mirror/index.ts";
 import type { JsonValue } from "../lib/util/json.ts";
 import { AgentApi } from "./apis/agent.ts";
 import { CatalogApi, HealthApi } from "./apis/catalog.ts";
@@ -17,20 +37,8 @@ import { SessionApi } from "./apis/sessions.ts";
 import { StatusApi } from "./apis/status.ts";
 import { type KvOperation, runTransaction, type TransactionResult } from "./apis/transactions.ts";
 import { WorkloadApi } from "./apis/workloads.ts";
-import { startCancelable } from "./cancelable.ts";
-import {
-  type ChangeOptions,
-  createFeed,
-  decodeKeyEvent,
-  decodeServiceEvent,
-  type KeyChangeOptions,
-  type KeyEvent,
-  type ServiceEvent,
-  streamChanges,
-} from "./changes.ts";
 import { campaign, type ElectionOptions, proclaim, selectLeaders } from "./election.ts";
 import { type FencedLock, type Lock, type LockOptions, lockKey, tryLockKey } from "./lock.ts";
-import { type Mirror, type MirrorOptions, mirrorPrefix, watchEntries } from "./mirror.ts";
 import {
   type Registration,
   type RegistrationDefinition,
@@ -44,10 +52,8 @@ import {
   resolveService,
   type ServiceResolver,
 } from "./resolver.ts";
-import type { SettingsSchema } from "./settings/schema.ts";
-import { mirrorSettings, type SettingsMirror, type SettingsOptions } from "./settings/settings.ts";
+import { decodeServiceEvent, type ServiceEvent } from "./service-changes.ts";
 import { type KeyUpdate, updateKeys } from "./update.ts";
-import { type WatchOptions, type WatchRequest, watchQuery } from "./watch.ts";
 
 const OPTIONS = [
   "address",
@@ -244,16 +250,17 @@ export class Client extends HttpClient {
 
   /**
    * Reads the settings that `kv apply -document` wrote to a key, which must exist. Validates them
-   * with a function or a Standard Schema, and always has the last valid ones.
+   * with a function or a Standard Schema, and always has the last valid ones. A list of keys is
+   * merged as layers.
    *
    * Example: `await client.mirrorSettings("shop/settings", schema);`
    */
   mirrorSettings<T>(
-    prefix: string,
+    source: string | readonly string[],
     schema: SettingsSchema<T>,
     options: SettingsOptions<T> = {},
   ): Promise<SettingsMirror<T>> {
-    return mirrorSettings(this, prefix, schema, options);
+    return mirrorSettings(this, source, schema, options);
   }
 
   /** Yields the entries of a prefix, then each change in order. Resumes after an outage. */

@@ -1,8 +1,8 @@
 import { type Client, isTransient, type KvPair, LOCK_FLAGS } from "../api/client/index.ts";
+import { waitToRetry } from "../api/mirror/index.ts";
 import type { RequestOptions } from "./apis/request.ts";
 import { runTransaction } from "./apis/transactions.ts";
 import { type FencedLock, type Lock, type LockOptions, lockKey } from "./lock.ts";
-import { waitToRetry } from "./retry.ts";
 
 export interface ElectionOptions extends Omit<LockOptions, "limit"> {
   /**

@@ -8,14 +8,13 @@ import {
   StatusError,
   sleepUnlessAborted,
 } from "../api/client/index.ts";
+import { RETRY_DELAY_MS, runCallback, waitToRetry } from "../api/mirror/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { AddedMethods } from "./added-members.ts";
 import type { AgentApi } from "./apis/agent.ts";
 import type { HealthApi } from "./apis/catalog.ts";
 import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
-import { runCallback } from "./callbacks.ts";
 import { type DrainOptions, drainServer } from "./drain.ts";
-import { RETRY_DELAY_MS, waitToRetry } from "./retry.ts";
 
 export interface RegistrationOptions {
   /** Cancels the initial registration. To end a registration, dispose of it. */

@@ -5,13 +5,13 @@ import {
   type MonotonicClock,
   rejectUnknownFields,
 } from "../api/client/index.ts";
+import { runCallback, subscribe } from "../api/mirror/index.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../lib/util/errors.ts";
 import { isMaintenanceCheck } from "../model/index.ts";
 import type { AddedMethods } from "./added-members.ts";
 import type { InstanceOptions } from "./apis/catalog.ts";
 import type { Metadata, ServiceHealth } from "./apis/types.ts";
-import { runCallback } from "./callbacks.ts";
 import { Balancer, type Weighted } from "./calls/balancer.ts";
 import { callService, type ServiceCallOptions } from "./calls/custom-call.ts";
 import { fetchFromService, type ServiceFetchOptions } from "./calls/fetch.ts";
@@ -19,8 +19,7 @@ import { HedgeBudget } from "./calls/hedge-budget.ts";
 import { HttpSender } from "./calls/http-sender.ts";
 import { RetryBudget } from "./calls/retry-budget.ts";
 import { type CallContext, type RetryOptions, validateRetryOptions } from "./calls/service-call.ts";
-import { decodeServiceEvent, type ServiceChange, type ServiceEvent } from "./changes.ts";
-import { subscribe } from "./subscription.ts";
+import { decodeServiceEvent, type ServiceChange, type ServiceEvent } from "./service-changes.ts";
 
 export interface ResolverOptions
   extends Pick<InstanceOptions, "tags" | "near" | "filter" | "datacenter">,

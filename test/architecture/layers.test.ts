@@ -6,6 +6,7 @@ import { listProjectFiles, omitTypeImports, parseImports, readProjectFile } from
 import {
   ALLOWED_IMPORTS,
   BASE_MODULES,
+  BROWSER_FILES,
   EXTENDED_MODULES,
   EXTRA_ENTRY_POINTS,
   findModule,
@@ -54,7 +55,7 @@ describe("imports", () => {
 
   it("bring no code from other modules or from Node into the UI", () => {
     const violations = sources
-      .filter((path) => findModule(path) === "ui")
+      .filter(runsInBrowser)
       .flatMap((path) => findForeignCode(path, readProjectFile(path)));
     assert.deepEqual(violations, []);
   });
@@ -116,11 +117,15 @@ describe("the import checks", () => {
 function findForeignCode(path: string, source: string): readonly string[] {
   const imports = parseImports(omitTypeImports(source)).filter((specifier) =>
     specifier.startsWith(".")
-      ? findModule(posix.join(posix.dirname(path), specifier)) !== "ui"
+      ? !runsInBrowser(posix.join(posix.dirname(path), specifier))
       : specifier.startsWith("node:"),
   );
   const globals = source.match(/\b(Buffer|process)\.[a-z]\w*|\bsetImmediate\b/g) ?? [];
   return [...imports, ...globals].map((used) => `${path} uses ${used}`);
+}
+
+function runsInBrowser(path: string): boolean {
+  return findModule(path) === "ui" || BROWSER_FILES.includes(path);
 }
 
 function isInWorkloads(path: string): boolean {
@@ -151,6 +156,7 @@ function checkImport(path: string, specifier: string): readonly string[] {
   const imported = findModule(target);
   if (imported === undefined) return [`${path} imports ${specifier} from outside src/`];
   if (imported === importer || (BASE_MODULES.includes(imported) && importer !== "ui")) return [];
+  if (BROWSER_FILES.includes(target)) return [];
   if (isInWorkloads(target) && WORKLOAD_IMPORTERS.includes(path)) return [];
   if (!ALLOWED_IMPORTS[importer]?.includes(imported))
     return [`${path}: ${importer} may not import ${imported}`];

@@ -16,6 +16,9 @@ export const LAYERS = [
 /** Shared modules. Any module except the UI may import their files directly. */
 export const BASE_MODULES = ["lib/util", "lib/template"];
 
+/** The only code outside its own module that the UI may import. These files import nothing. */
+export const BROWSER_FILES = ["src/lib/util/path-changes.ts"];
+
 /** Files other than a module's own `index.ts` that other modules may import. */
 export const EXTRA_ENTRY_POINTS = [
   "src/model/workload/index.ts",
@@ -110,6 +113,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "model/acl",
     "model/filter",
   ],
+  "api/mirror": ["lib/platform/dial", "lib/platform", "agent/watch", "api/client"],
   "api/dns": ["lib/platform", "model"],
   "daemon/config": ["lib/platform", "model", "lib/hcl"],
   "daemon/lifecycle": [
@@ -190,6 +194,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "model",
     "model/acl",
     "api/client",
+    "api/mirror",
     "agent/watch",
     "daemon/config",
     "server/snapshot-archive",
@@ -208,7 +213,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "lib/platform/dial",
     "model",
     "api/client",
-    "agent/watch",
+    "api/mirror",
     "daemon/config",
     "daemon/roles",
     "daemon/lifecycle",

@@ -4,7 +4,7 @@ import { listProjectFiles, readProjectFile } from "./files.ts";
 import { findLoggedFailures, findUnsupervisedWork } from "./recurring-work.ts";
 
 const EXEMPTIONS_PATH = "test/architecture/unsupervised.txt";
-const STORE_SOURCES = /^src\/(lib|cluster|server|agent|api(?!\/client)|daemon)\/.*\.ts$/;
+const STORE_SOURCES = /^src\/(lib|cluster|server|agent|api(?!\/client|\/mirror)|daemon)\/.*\.ts$/;
 const WORKLOAD_SOURCES = /^src\/workloads\/(orchestrator|agent(?!\/archive)|daemon)\/.*\.ts$/;
 
 /** Returns the functions of a file that must run a job or be exempt. */

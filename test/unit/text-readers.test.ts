@@ -261,7 +261,7 @@ const READERS: readonly Reader[] = [
 const OTHER_CALLERS = [
   "src/workloads/api/compose/upload.ts",
   "src/workloads/api/kubernetes/body.ts",
-  "src/library/settings/document.ts",
+  "src/api/mirror/settings/document.ts",
 ];
 
 describe("the readers of a user's text file", () => {

@@ -19,7 +19,7 @@ export {
   type Query,
   type TlsClientOptions,
 } from "./client.ts";
-export { isHiddenResult, isRefusal } from "./denial.ts";
+export { createDenialError, findMissingPermission, isHiddenResult, isRefusal } from "./denial.ts";
 export * from "./environment.ts";
 export {
   isAgentAbsent,
@@ -30,6 +30,7 @@ export {
 } from "./errors.ts";
 export { callExpiryRoute } from "./expiry.ts";
 export { type ExternalService, registerExternalService } from "./external-service.ts";
+export { HiddenKeyCheck } from "./hidden-rows.ts";
 export * from "./history.ts";
 export * from "./key-plan.ts";
 export {

@@ -5,7 +5,7 @@ import type { RestoreChange } from "../../api/client/index.ts";
 import type { Terminal } from "../command.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import { MAX_PREVIEW_LENGTH, previewValue } from "../history/common.ts";
-import { listPathChanges, type PathChange } from "./path-changes.ts";
+import { type DocumentChange, listDocumentChanges } from "./document-changes.ts";
 
 interface DifferenceOptions {
   /** Lifts the limits on the number of keys and lines, and shows new and deleted values whole. */
@@ -53,7 +53,7 @@ function formatChange(change: RestoreChange, options: DifferenceOptions): string
   const before = change.current?.value;
   const after = change.action === "delete" ? undefined : change.entry.value;
   if (after && before?.equals(after)) return `${name} (flags or lifetime)${note}`;
-  const paths = options.showsPaths && !isOneLine ? listPathChanges(before, after) : [];
+  const paths = options.showsPaths && !isOneLine ? listDocumentChanges(before, after) : [];
   if (paths.length > 0) {
     const lines = paths.map((path) => formatPathChange(path, options));
     return formatBlock(name + note, lines, showsAll);
@@ -76,7 +76,7 @@ function formatBlock(heading: string, lines: readonly string[], showsAll: boolea
 }
 
 function formatPathChange(
-  { action, path, before, after }: PathChange,
+  { action, path, before, after }: DocumentChange,
   { hidesValues, showsAll }: DifferenceOptions,
 ): string {
   const name = `${MARKS[action]} ${path}`;

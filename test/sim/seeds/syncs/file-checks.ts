@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { MirrorCache } from "../../../../src/api/mirror/mirror-cache.ts";
 import { AgentStateFileWriter } from "../../../../src/cli/agent-files.ts";
 import { writeContexts } from "../../../../src/cli/context/store.ts";
 import { writeStateFile } from "../../../../src/cli/output-file.ts";
@@ -14,7 +15,6 @@ import {
   type RuntimeConfig,
 } from "../../../../src/daemon/config/index.ts";
 import { saveStateFile } from "../../../../src/daemon/recovery/index.ts";
-import { MirrorCache } from "../../../../src/library/mirror-cache.ts";
 import { createStore } from "../../../unit/daemon/backup/backed-up-store.ts";
 import type { SyncChecks } from "./sync-tracker.ts";
 
@@ -34,7 +34,7 @@ export const CHECKS: SyncChecks = {
     await saveStateFile(platform, join(directory, "built.snap"), built);
     tracker.assertSynced(directory);
   },
-  "library/mirror-cache.ts": async (directory, tracker) => {
+  "api/mirror/mirror-cache.ts": async (directory, tracker) => {
     const path = join(directory, "copy");
     const cache = new MirrorCache(path, { prefix: "", datacenter: "" });
     cache.saveSoon(() => ({ index: "1", epoch: undefined, entries: [] }));

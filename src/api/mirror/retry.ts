@@ -1,4 +1,4 @@
-import { sleepUnlessAborted } from "../api/client/index.ts";
+import { sleepUnlessAborted } from "../client/index.ts";
 
 export const RETRY_DELAY_MS = 1_000;
 

@@ -1,3 +1,4 @@
+import { asJsonObject, asString, type JsonValue } from "../../lib/util/json.ts";
 import {
   type ChangeEvent,
   ChangeFeed,
@@ -6,9 +7,7 @@ import {
   type FeedRequest,
   type KvPair,
   rejectUnknownFields,
-} from "../api/client/index.ts";
-import { asJsonObject, asString, type JsonValue } from "../lib/util/json.ts";
-import type { ServiceHealth } from "./apis/types.ts";
+} from "../client/index.ts";
 import { startCancelable } from "./cancelable.ts";
 import { createErrorReporter, type WatchOptions } from "./watch.ts";
 
@@ -47,12 +46,6 @@ export type KeyChange =
   | { readonly op: "delete-tree"; readonly prefix: string };
 export type KeyEvent = ChangeEvent<KvPair, KeyChange>;
 
-/** A change to an instance, which its node's name and its ID identify in any letter case. */
-export type ServiceChange =
-  | { readonly Op: "set"; readonly Entry: ServiceHealth }
-  | { readonly Op: "delete"; readonly Node: string; readonly ServiceID: string };
-export type ServiceEvent = ChangeEvent<ServiceHealth, ServiceChange>;
-
 /** Creates the feed of a key prefix or a service. */
 export function createFeed(
   client: Client,
@@ -85,11 +78,6 @@ export function decodeKeyEvent(event: ChangeEvent<JsonValue, JsonValue>): KeyEve
   if (event.type === "list") return { ...event, entries: event.entries.map(decodeKvPair) };
   if (event.type === "change") return { ...event, changes: event.changes.map(decodeKeyChange) };
   return event;
-}
-
-/** Types the event without validating it, like the other responses of the catalog. */
-export function decodeServiceEvent(event: ChangeEvent<unknown, unknown>): ServiceEvent {
-  return event as ServiceEvent;
 }
 
 export function decodeKeyChange(change: JsonValue): KeyChange {

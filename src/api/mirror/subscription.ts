@@ -1,6 +1,6 @@
-import { type ChangeEvent, type ChangeFeed, sleepUnlessAborted } from "../api/client/index.ts";
-import { combineSignals } from "../lib/util/async/abort.ts";
-import type { JsonValue } from "../lib/util/json.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
+import type { JsonValue } from "../../lib/util/json.ts";
+import { type ChangeEvent, type ChangeFeed, sleepUnlessAborted } from "../client/index.ts";
 
 /**
  * Passes a feed's events to `apply` in the background, until the result is disposed of. Resolves

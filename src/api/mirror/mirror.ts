@@ -1,4 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
+import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
+import { utf8ToByteString } from "../../lib/util/byte-string.ts";
+import { CowTree } from "../../lib/util/collections/cow-tree.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { asJsonObject, asString, type JsonValue } from "../../lib/util/json.ts";
 import {
   type ChangeEvent,
   type ChangeFeed,
@@ -8,13 +14,7 @@ import {
   type KvPair,
   loadClock,
   sleepUnlessAborted,
-} from "../api/client/index.ts";
-import { createTimeoutSignal } from "../lib/platform/dial/index.ts";
-import { combineSignals } from "../lib/util/async/abort.ts";
-import { utf8ToByteString } from "../lib/util/byte-string.ts";
-import { CowTree } from "../lib/util/collections/cow-tree.ts";
-import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
-import { asJsonObject, asString, type JsonValue } from "../lib/util/json.ts";
+} from "../client/index.ts";
 import { runCallback } from "./callbacks.ts";
 import { createFeed, decodeKeyChange, type KeyChange, type KeyChangeOptions } from "./changes.ts";
 import { MirrorCache, type MirrorCopy } from "./mirror-cache.ts";
@@ -81,6 +81,10 @@ interface MirrorSetup {
   readonly getRequiredKeys?: () => readonly string[];
   /** Selects the failures after which the mirror starts from `saved`. */
   readonly isOutage?: (error: unknown) => boolean;
+  /** Returns at once, and retries the first listing like a later one. */
+  readonly retriesStart?: boolean;
+  /** Runs when the copy becomes current: after the first listing, and after each error. */
+  readonly onCurrent?: () => void;
 }
 
 /** Starts a mirror that writes to `cache`, and starts from `saved` if it cannot read the store. */
@@ -88,8 +92,9 @@ export async function startMirror(
   client: Client,
   prefix: string,
   options: MirrorOptions,
-  { cache, saved, getRequiredKeys, isOutage = isTransient }: MirrorSetup,
+  setup: MirrorSetup,
 ): Promise<Mirror> {
+  const { saved, getRequiredKeys, isOutage = isTransient } = setup;
   const { onChange: _onChange, onReset: _onReset, cacheFile: _cacheFile, ...rest } = options;
   const onError = (error: KvorumError): void => {
     mirror.error = error;
@@ -97,11 +102,16 @@ export async function startMirror(
   };
   const feedOptions = { ...rest, onError, index: undefined };
   const feed = createFeed(client, { kind: "kv", name: prefix, getRequiredKeys }, feedOptions);
-  const mirror = new KeyMirror(feed, options, cache);
-  await (saved
-    ? mirror.connectOrAdopt(saved, isOutage, options.signal)
-    : mirror.connect(options.signal));
+  const mirror = new KeyMirror(feed, options, setup);
+  if (setup.retriesStart) await mirror.connectInBackground();
+  else if (saved) await mirror.connectOrAdopt(saved, isOutage, options.signal);
+  else await mirror.connect(options.signal);
   return mirror;
+}
+
+/** Reports whether a mirror has listed its prefix, and has had no error since it last caught up. */
+export function isMirrorCurrent(mirror: Mirror): boolean {
+  return mirror.index !== "" && mirror.error === undefined;
 }
 
 /** Yields all entries of a feed, and again whenever they have changed, until `signal` aborts. */
@@ -150,6 +160,7 @@ class KeyMirror implements Mirror {
   readonly #feed: ChangeFeed;
   readonly #options: MirrorOptions;
   readonly #cache: MirrorCache | undefined;
+  readonly #onCurrent: (() => void) | undefined;
   /** Indexed by the bytes of each key, which gives the store's order. */
   #entries = new CowTree<KvPair>();
   /** An incomplete listing, which readers do not see. */
@@ -157,8 +168,9 @@ class KeyMirror implements Mirror {
   #hasListed = false;
   #subscription: AsyncDisposable | undefined;
 
-  constructor(feed: ChangeFeed, options: MirrorOptions, cache?: MirrorCache) {
-    this.#cache = cache;
+  constructor(feed: ChangeFeed, options: MirrorOptions, setup?: MirrorSetup) {
+    this.#cache = setup?.cache;
+    this.#onCurrent = setup?.onCurrent;
     this.#feed = feed;
     this.#options = options;
   }
@@ -196,11 +208,16 @@ class KeyMirror implements Mirror {
       this.error = new KvorumError("unavailable", message, { cause });
       this.#adopt(saved);
       // The feed lists again instead of resuming, because the copy may be another token's.
-      this.#feed.hasStarted = true;
-      this.#subscription = await subscribe(this.#feed, undefined, (event) => this.#apply(event), {
-        waitsForSync: false,
-      });
+      await this.connectInBackground();
     }
+  }
+
+  /** Starts the feed without waiting for it. All of its failures are retried. */
+  async connectInBackground(): Promise<void> {
+    this.#feed.hasStarted = true;
+    this.#subscription = await subscribe(this.#feed, undefined, (event) => this.#apply(event), {
+      waitsForSync: false,
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -225,6 +242,7 @@ class KeyMirror implements Mirror {
   }
 
   #apply(event: ChangeEvent<JsonValue, JsonValue>): void {
+    const wasCurrent = isMirrorCurrent(this);
     if ("index" in event) {
       this.index = event.index;
       this.epoch = event.epoch;
@@ -236,6 +254,7 @@ class KeyMirror implements Mirror {
         addEntry(this.#listing.entries, readNameBytes(row, "Key"), decodeKvPair(row));
     if (event.type === "synced") this.#finishListing();
     if (event.type === "change") this.#applyChanges(event.changes);
+    if (!wasCurrent && isMirrorCurrent(this)) this.#onCurrent?.();
   }
 
   #finishListing(): void {

@@ -1,11 +1,11 @@
 import { randomUUID } from "node:crypto";
 import { dirname } from "node:path";
-import { type ChangePosition, decodeKvPair, type KvPair, warnOnce } from "../api/client/index.ts";
-import { Timer } from "../lib/platform/dial/index.ts";
-import { LocalFileSystem } from "../lib/platform/index.ts";
-import { parseSingleJsonValue } from "../lib/util/encoding/json-parse.ts";
-import { getErrorMessage, ignoreOperationalError, KvorumError } from "../lib/util/errors.ts";
-import { asJsonObject, asString, type JsonValue, writeJson } from "../lib/util/json.ts";
+import { Timer } from "../../lib/platform/dial/index.ts";
+import { LocalFileSystem } from "../../lib/platform/index.ts";
+import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
+import { getErrorMessage, ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
+import { asJsonObject, asString, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import { type ChangePosition, decodeKvPair, type KvPair, warnOnce } from "../client/index.ts";
 
 const FORMAT = "kvorum-mirror-1";
 /** The pause between saves, each of which writes the whole copy. */

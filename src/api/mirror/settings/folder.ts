@@ -1,38 +1,25 @@
 // Reads settings that have one key for each value. The store keeps no types, so `8080` can be a
 // port or a password. Every value therefore reaches the schema as text.
 import { isUtf8 } from "node:buffer";
-import { type Client, isSetting, KvClient } from "../../api/client/index.ts";
-import { ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
-import {
-  type ListStyle,
-  type NestedValue,
-  nestKeys,
-  toFolderPrefix,
-} from "../../lib/util/nest-keys.ts";
+import { ignoreOperationalError } from "../../../lib/util/errors.ts";
+import { type NestedValue, nestKeys } from "../../../lib/util/nest-keys.ts";
+import { type Client, isSetting, KvClient, type KvPair } from "../../client/index.ts";
 import type { MirrorOptions } from "../mirror.ts";
-import type { SettingsLayout } from "./layout.ts";
-import { rejectSettings, runSchema, type SettingsDocument } from "./schema.ts";
+import { createSettingsError } from "./invalid-settings.ts";
+import type { Layer } from "./layers.ts";
 
 /** A document is a mapping or a list. A folder may share its name with any other value. */
 const DOCUMENT_START = /^\s*[[{]/;
 
-/** Describes the settings in a folder. */
-export function createFolderLayout(folder: string, lists: ListStyle): SettingsLayout {
-  const prefix = toFolderPrefix(folder);
-  return {
-    prefix,
-    requiredKeys: [],
-    includes: isSetting,
-    async validate(values, schema) {
-      if (values.size === 0) return rejectSettings("the folder has no keys");
-      const names = Array.from(
-        values,
-        ([key, value]) => [key.slice(prefix.length), value] as const,
-      );
-      return runSchema(schema, decodeValues(nestKeys(new Map(names), lists)) as SettingsDocument);
-    },
-    locate: (path) => prefix + path,
-  };
+/** Nests the entries of a folder. */
+export function readFolder({ name, lists }: Layer, entries: readonly KvPair[]): unknown {
+  const values = new Map(entries.map(({ key, value }) => [key.slice(name.length), value]));
+  try {
+    return decodeValues(nestKeys(values, lists));
+  } catch (error) {
+    if (error instanceof RangeError) throw createSettingsError(`${name}: the keys nest too deeply`);
+    throw error;
+  }
 }
 
 /**
@@ -41,19 +28,18 @@ export function createFolderLayout(folder: string, lists: ListStyle): SettingsLa
  */
 export async function refuseDocument(
   client: Client,
-  prefix: string,
+  { name, otherFormAdvice }: Layer,
   { datacenter, stale, signal }: Pick<MirrorOptions, "datacenter" | "stale" | "signal">,
 ): Promise<void> {
-  const key = prefix.slice(0, -1);
+  const key = name.slice(0, -1);
   if (key === "") return;
   const options = { datacenter, signal, ...(stale !== undefined && { stale }) };
   // A token for the folder need not be able to read the key.
   const found = await new KvClient(client).get(key, options).catch(ignoreOperationalError);
   const entry = found?.value;
   if (entry === undefined || !isSetting(entry) || !DOCUMENT_START.test(String(entry.value))) return;
-  throw new KvorumError(
-    "config",
-    `Invalid settings: ${key} is a document. Omit "document: false" to read it, or delete that key to read the folder`,
+  throw createSettingsError(
+    `${key} is a document. ${otherFormAdvice} to read it, or delete that key to read the folder`,
   );
 }
 

@@ -5,7 +5,11 @@ import {
   type WatchEvent,
   WatchParameters,
   WatchStateMachine,
-} from "../agent/watch/index.ts";
+} from "../../agent/watch/index.ts";
+import { emitWarning } from "../../lib/platform/dial/index.ts";
+import { assertNever } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { JsonValue } from "../../lib/util/json.ts";
 import {
   type Client,
   isHiddenResult,
@@ -14,11 +18,7 @@ import {
   runBlockingQuery,
   sleepUnlessAborted,
   warnOnce,
-} from "../api/client/index.ts";
-import { emitWarning } from "../lib/platform/dial/index.ts";
-import { assertNever } from "../lib/util/assert.ts";
-import { KvorumError } from "../lib/util/errors.ts";
-import type { JsonValue } from "../lib/util/json.ts";
+} from "../client/index.ts";
 import { runCallback } from "./callbacks.ts";
 import { waitToRetry } from "./retry.ts";
 

@@ -1,4 +1,4 @@
-import { combineSignals } from "../lib/util/async/abort.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
 
 /**
  * Starts a generator whose `return` also aborts its signal. A generator otherwise queues `return`

@@ -1,4 +1,4 @@
-import { getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 
 /**
  * A parsed document, or the keys of a folder as nested objects. The value of such a key is text,
@@ -29,22 +29,17 @@ export type SettingsSchema<T> =
   | (((document: SettingsDocument) => T | Promise<T>) & { readonly "~standard"?: undefined });
 
 interface Issue {
-  /** The names that lead to the invalid value, joined by slashes. Empty for the whole document. */
-  readonly path: string;
+  /** The names that lead to the invalid value. Empty for the whole document. */
+  readonly path: readonly string[];
   readonly message: string;
 }
 
-export type Validation<T> =
+type Validation<T> =
   | { readonly value: T }
   | { readonly issues: readonly Issue[]; readonly cause?: unknown };
 
 export function isSettingsSchema(schema: unknown): boolean {
   return typeof schema === "function" || "~standard" in Object(schema);
-}
-
-/** Returns an issue of the settings as a whole. */
-export function rejectSettings(message: string): Validation<never> {
-  return { issues: [{ path: "", message }] };
 }
 
 /** Runs a schema. An error that it throws becomes an issue of the whole document. */
@@ -57,11 +52,11 @@ export async function runSchema<T>(
     const result = await schema["~standard"].validate(document);
     return result.issues ? { issues: result.issues.map(toIssue) } : { value: result.value };
   } catch (cause) {
-    return { issues: [{ path: "", message: getErrorMessage(cause) }], cause };
+    return { issues: [{ path: [], message: getErrorMessage(cause) }], cause };
   }
 }
 
 function toIssue({ message, path = [] }: StandardIssue): Issue {
   const names = Array.from(path, (part) => String(typeof part === "object" ? part.key : part));
-  return { path: names.join("/"), message };
+  return { path: names, message };
 }

@@ -1,0 +1,46 @@
+import { type KeySelection, trimLeadingSlashes } from "./key-snapshot.ts";
+
+/** Leaves half of a client's streams to other watches, and fits in one transaction. */
+const MAX_PREFIXES = 64;
+
+/** Matches keys against a selection, and chooses the prefixes that must be watched for it. */
+export class KeyFilter {
+  readonly keys: ReadonlySet<string>;
+  readonly folders: ReadonlySet<string>;
+  /** Together these contain the whole selection, and none of them contains another. */
+  readonly prefixes: readonly string[];
+
+  constructor({ keys, folders }: KeySelection) {
+    this.keys = new Set(keys.map(trimLeadingSlashes));
+    this.folders = new Set(folders.map(trimLeadingSlashes));
+    this.prefixes = choosePrefixes([...this.keys, ...this.folders]);
+  }
+
+  includes(key: string): boolean {
+    if (this.keys.has(key) || this.folders.has("")) return true;
+    for (let slash = key.indexOf("/"); slash >= 0; slash = key.indexOf("/", slash + 1))
+      if (this.keys.has(key.slice(0, slash)) || this.folders.has(key.slice(0, slash + 1)))
+        return true;
+    return false;
+  }
+}
+
+/** Replaces the deepest names by their folders until few enough prefixes are left. */
+function choosePrefixes(names: readonly string[]): readonly string[] {
+  let prefixes = omitContained(names);
+  while (prefixes.length > MAX_PREFIXES) {
+    const paths = prefixes.map((prefix) => prefix.match(/[^/]*\/|[^/]+/g) ?? []);
+    const depth = paths.reduce((deepest, path) => Math.max(deepest, path.length), 0);
+    prefixes = omitContained(paths.map((path) => path.slice(0, depth - 1).join("")));
+  }
+  return prefixes;
+}
+
+function omitContained(names: readonly string[]): readonly string[] {
+  const prefixes: string[] = [];
+  for (const name of names.toSorted()) {
+    const last = prefixes.at(-1);
+    if (last === undefined || !name.startsWith(last)) prefixes.push(name);
+  }
+  return prefixes;
+}

@@ -1,0 +1,223 @@
+// Follows several keys and folders as one. Each prefix has a mirror, but two mirrors can be at
+// different indexes. With more than one, they only signal a change, and a transaction reads the keys.
+import { isDeepStrictEqual } from "node:util";
+import { Timer } from "../../lib/platform/dial/index.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
+import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import {
+  type CallOptions,
+  type Client,
+  createDenialError,
+  findMissingPermission,
+  HiddenKeyCheck,
+  isRefusal,
+  isTransient,
+  type KvPair,
+} from "../client/index.ts";
+import type { KeyChange } from "./changes.ts";
+import { KeyFilter } from "./key-filter.ts";
+import { type KeySelection, KeySnapshot } from "./key-snapshot.ts";
+import { isMirrorCurrent, type Mirror, type MirrorOptions, startMirror } from "./mirror.ts";
+import { readPrefixes } from "./read-prefixes.ts";
+import { RETRY_DELAY_MS } from "./retry.ts";
+
+const READ_TIMEOUT_MS = 20_000;
+
+interface KeyViewOptions extends Pick<MirrorOptions, "datacenter" | "stale" | "stream" | "signal"> {
+  /**
+   * What happens if the first read fails. `reject` is the default. With `fall-back`, the view
+   * starts with `error` set, for a caller that has a saved copy. `retry` does not wait for the read.
+   */
+  readonly atStart?: "reject" | "fall-back" | "retry";
+  /** The snapshot of an earlier view. ACLs must not hide those of its keys that are selected. */
+  readonly previous?: KeySnapshot | undefined;
+  /** Returns the keys that ACLs must not hide, in place of those of the last snapshot. */
+  readonly getKnownKeys?: () => readonly string[];
+  /** Runs after each new snapshot, and when an error ends. */
+  readonly onChange?: () => void;
+  /** Receives each error that leaves the snapshot out of date. */
+  readonly onError?: (error: KvorumError) => void;
+}
+
+/** A selection of keys that is kept current. It never shows a part of a transaction. */
+export interface KeyView extends AsyncDisposable {
+  /** The last permitted answer of an agent, or `undefined` before the first one. */
+  readonly snapshot: KeySnapshot | undefined;
+  /** Why `snapshot` may be out of date: an outage, or ACLs that deny a part of the selection. */
+  readonly error: KvorumError | undefined;
+}
+
+/** Starts to follow a selection. Failures after the start are retried. */
+export async function watchKeys(
+  client: Client,
+  selection: KeySelection,
+  options: KeyViewOptions = {},
+): Promise<KeyView> {
+  const view = new MirroredKeys(client, new KeyFilter(selection), options);
+  try {
+    await view.connect();
+  } catch (error) {
+    await view[Symbol.asyncDispose]();
+    throw error;
+  }
+  return view;
+}
+
+class MirroredKeys implements KeyView {
+  snapshot: KeySnapshot | undefined;
+  error: KvorumError | undefined;
+  readonly #client: Client;
+  readonly #filter: KeyFilter;
+  readonly #options: KeyViewOptions;
+  readonly #isStale: boolean;
+  readonly #mirrors = new Map<string, Mirror>();
+  readonly #disposed = new AbortController();
+  readonly #refresh = coalesceConcurrentCalls(() => this.#update());
+  #hasStarted = false;
+  #retry: Timer | undefined;
+
+  constructor(client: Client, filter: KeyFilter, options: KeyViewOptions) {
+    this.#client = client;
+    this.#filter = filter;
+    this.#options = options;
+    this.#isStale = options.stale ?? "stale" in client.readQuery;
+  }
+
+  async connect(): Promise<void> {
+    const { atStart = "reject", signal } = this.#options;
+    const starts = this.#filter.prefixes.map((prefix) => this.#startMirror(prefix));
+    for (const start of await Promise.allSettled(starts))
+      if (start.status === "rejected") throw start.reason;
+    await this.#refresh();
+    signal?.throwIfAborted();
+    if (atStart === "reject" && this.error !== undefined) throw this.error;
+    this.#hasStarted = true;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#disposed.abort();
+    this.#retry?.[Symbol.dispose]();
+    await Promise.all([...this.#mirrors.values()].map((mirror) => mirror[Symbol.asyncDispose]()));
+  }
+
+  async #startMirror(prefix: string): Promise<void> {
+    const { atStart, datacenter, stale, stream, signal } = this.#options;
+    const refresh = (): void => void this.#refresh();
+    const affectsSelection = (change: KeyChange): boolean =>
+      change.op === "delete-tree" ||
+      this.#filter.includes(change.op === "set" ? change.entry.key : change.key);
+    const options: MirrorOptions = {
+      datacenter,
+      stale,
+      stream,
+      ...(signal && { signal }),
+      onChange: (changes) => changes.some(affectsSelection) && refresh(),
+      onReset: refresh,
+      onError: (error) => this.#fail(error),
+    };
+    const mirror = await startMirror(this.#client, prefix, options, {
+      saved: atStart === "fall-back" ? { index: "", entries: [] } : undefined,
+      retriesStart: atStart === "retry",
+      getRequiredKeys: () => this.#listRequiredKeys().filter((key) => key.startsWith(prefix)),
+      isOutage: (error) => isTransient(error) || isRefusal(error),
+      onCurrent: refresh,
+    });
+    this.#mirrors.set(prefix, mirror);
+    this.error = mirror.error ?? this.error;
+  }
+
+  /** Lists the keys that ACLs must not hide. */
+  #listRequiredKeys(): readonly string[] {
+    const { getKnownKeys, previous } = this.#options;
+    const known = getKnownKeys?.() ?? (this.snapshot ?? previous)?.list().map(({ key }) => key);
+    return [...this.#filter.keys, ...(known ?? []).filter((key) => this.#filter.includes(key))];
+  }
+
+  get #isFollowing(): boolean {
+    const mirrors = [...this.#mirrors.values()];
+    const hasAll = mirrors.length === this.#filter.prefixes.length;
+    return hasAll && mirrors.every(isMirrorCurrent) && !this.#disposed.signal.aborted;
+  }
+
+  /** Replaces the snapshot, or records why it cannot. */
+  async #update(): Promise<void> {
+    this.#retry?.[Symbol.dispose]();
+    if (!this.#isFollowing) return;
+    try {
+      const snapshot = await this.#read();
+      if (!this.#isFollowing) return;
+      const isNew = !isDeepStrictEqual(snapshot.list(), this.snapshot?.list());
+      const hasRecovered = this.error !== undefined;
+      if (isNew) this.snapshot = snapshot;
+      this.error = undefined;
+      if (isNew || hasRecovered) this.#options.onChange?.();
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      this.#fail(error);
+      this.#scheduleRetry();
+    }
+  }
+
+  async #read(): Promise<KeySnapshot> {
+    const { datacenter, signal } = this.#options;
+    const options = {
+      query: { dc: datacenter, stale: this.#isStale },
+      signal: combineSignals(this.#hasStarted ? undefined : signal, this.#disposed.signal),
+      timeoutMs: READ_TIMEOUT_MS,
+    };
+    const mirrored = this.#listMirroredEntries();
+    const snapshot =
+      this.#mirrors.size > 1
+        ? await this.#readAtOnce(mirrored, options)
+        : new KeySnapshot(mirrored);
+    for (const folder of this.#filter.folders) {
+      // A folder that has its own mirror gets its denial from there.
+      if (this.#mirrors.has(folder) || snapshot.list(folder).length > 0) continue;
+      const permission = await findMissingPermission(this.#client, { prefix: folder }, options);
+      if (permission !== "") throw createDenialError(permission);
+    }
+    return snapshot;
+  }
+
+  /** Reads all prefixes at one index. Rejects if ACLs hide one of the `mirrored` entries. */
+  async #readAtOnce(mirrored: readonly KvPair[], options: CallOptions): Promise<KeySnapshot> {
+    const entries = await readPrefixes(this.#client, this.#filter.prefixes, options);
+    const snapshot = new KeySnapshot(entries.filter(({ key }) => this.#filter.includes(key)));
+    const required = new Set(this.#listRequiredKeys());
+    // The mirrors learn of a lost permission later, and keep their token through a rotation.
+    for (const { key, createIndex } of mirrored) {
+      if (!required.has(key) || snapshot.get(key) !== undefined || !this.#isMirrored(key)) continue;
+      const check = new HiddenKeyCheck(() => [key]);
+      check.startListing();
+      const denial = await check.findDenial(this.#client, options, String(createIndex));
+      if (denial !== undefined) throw denial;
+    }
+    // A follower may be behind the mirrors, which would then have no further change to signal.
+    const countsAsCurrent =
+      !this.#isStale || isDeepStrictEqual(snapshot.list(), new KeySnapshot(mirrored).list());
+    if (!countsAsCurrent) this.#scheduleRetry();
+    return snapshot;
+  }
+
+  #listMirroredEntries(): readonly KvPair[] {
+    const entries = [...this.#mirrors.values()].flatMap((mirror) => mirror.list());
+    return entries.filter(({ key }) => this.#filter.includes(key));
+  }
+
+  #isMirrored(key: string): boolean {
+    return [...this.#mirrors.values()].some((mirror) => mirror.get(key) !== undefined);
+  }
+
+  #scheduleRetry(): void {
+    this.#retry?.[Symbol.dispose]();
+    if (this.#disposed.signal.aborted) return;
+    this.#retry = new Timer(RETRY_DELAY_MS, () => void this.#refresh());
+  }
+
+  #fail(error: KvorumError): void {
+    if (this.#disposed.signal.aborted) return;
+    this.error = error;
+    this.#options.onError?.(error);
+  }
+}

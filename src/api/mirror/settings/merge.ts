@@ -1,0 +1,92 @@
+// Merges layers of settings. Objects merge, and every other value replaces the one below it.
+import type { KeySnapshot } from "../key-snapshot.ts";
+import { readDocument } from "./document.ts";
+import { readFolder } from "./folder.ts";
+import { createSettingsError } from "./invalid-settings.ts";
+import { type Layer, listLayerEntries } from "./layers.ts";
+
+type Mapping = Readonly<Record<string, unknown>>;
+
+interface LayerContent {
+  readonly layer: Layer;
+  readonly value: unknown;
+}
+
+export interface MergedSettings {
+  /** An object, unless the only layer is a document with another JSON value. */
+  readonly value: unknown;
+  /** The layers that exist, lowest first. */
+  readonly contents: readonly LayerContent[];
+}
+
+/** A value that has no members to merge: a scalar, a list or an empty object. */
+interface SettingValue {
+  readonly path: readonly string[];
+  readonly value: unknown;
+  readonly layer: Layer;
+}
+
+/** Throws `KvorumError` with code `config` if a layer is invalid, or is required and missing. */
+export function mergeLayers(layers: readonly Layer[], snapshot: KeySnapshot): MergedSettings {
+  const contents = layers.flatMap((layer) => readLayer(layer, snapshot) ?? []);
+  // Such a value would replace all settings of the layers below it.
+  const invalid = layers.length > 1 && contents.find(({ value }) => !isMapping(value));
+  if (invalid) throw createSettingsError(`${invalid.layer.name}: a layer must be a JSON object`);
+  return { value: contents.map(({ value }) => value).reduce(mergeValues, {}), contents };
+}
+
+function readLayer(layer: Layer, snapshot: KeySnapshot): LayerContent | undefined {
+  const entries = listLayerEntries(layer, snapshot);
+  const isFolder = layer.kind === "folder";
+  if (entries.length > 0)
+    return { layer, value: isFolder ? readFolder(layer, entries) : readDocument(layer, entries) };
+  if (layer.isOptional) return undefined;
+  throw createSettingsError(
+    `${layer.name}: ${isFolder ? "the folder has no keys" : "no such key"}`,
+  );
+}
+
+function mergeValues(lower: unknown, upper: unknown): unknown {
+  if (!isMapping(lower) || !isMapping(upper)) return upper;
+  const members = new Map(Object.entries(lower));
+  for (const [name, value] of Object.entries(upper))
+    members.set(name, mergeValues(members.get(name), value));
+  return Object.fromEntries(members);
+}
+
+/** Lists the merged values in their order, each with the layer that it comes from. */
+export function listSettingValues(settings: MergedSettings): readonly SettingValue[] {
+  const values: SettingValue[] = [];
+  const visit = (value: unknown, path: readonly string[]): void => {
+    const members = isMapping(value) ? Object.entries(value) : [];
+    for (const [name, member] of members) visit(member, [...path, name]);
+    if (members.length > 0 || (isMapping(value) && path.length === 0)) return;
+    const layer = findOrigin(settings, path);
+    if (layer !== undefined) values.push({ path, value, layer });
+  };
+  visit(settings.value, []);
+  return values;
+}
+
+/** Returns the highest layer that sets a path, or replaces one of its parents. */
+export function findOrigin(
+  { contents }: MergedSettings,
+  path: readonly string[],
+): Layer | undefined {
+  return contents.findLast(({ value }) => decidesPath(value, path))?.layer;
+}
+
+function decidesPath(root: unknown, path: readonly string[]): boolean {
+  let value = root;
+  for (const name of path) {
+    if (!isMapping(value)) return true;
+    if (!Object.hasOwn(value, name)) return false;
+    value = value[name];
+  }
+  return true;
+}
+
+function isMapping(value: unknown): value is Mapping {
+  if (typeof value !== "object" || value === null) return false;
+  return !Array.isArray(value) && !Buffer.isBuffer(value);
+}

@@ -1,0 +1,42 @@
+// Compares two stored values as JSON documents.
+import { isUtf8 } from "node:buffer";
+import { JsonSyntaxError, parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
+import { type JsonValue, writeJson } from "../../lib/util/json.ts";
+import { listPathChanges, type PathChange } from "../../lib/util/path-changes.ts";
+
+/** A change whose values are JSON text. */
+export interface DocumentChange extends PathChange {
+  readonly before: string | undefined;
+  readonly after: string | undefined;
+}
+
+/**
+ * Lists the differences of two values, either of which can be absent. The list is empty if one is
+ * neither a JSON object nor an array, or if they differ only in format.
+ */
+export function listDocumentChanges(
+  before: Buffer | undefined,
+  after: Buffer | undefined,
+): readonly DocumentChange[] {
+  try {
+    if (![before, after].every((value) => value === undefined || isDocument(value))) return [];
+    const [from, to] = [before, after].map((value) => value && parseSingleJsonValue(`${value}`));
+    return listPathChanges(from, to).map((change) => ({
+      ...change,
+      before: change.before === undefined ? undefined : formatJson(change.before as JsonValue),
+      after: change.after === undefined ? undefined : formatJson(change.after as JsonValue),
+    }));
+  } catch (error) {
+    if (error instanceof JsonSyntaxError || error instanceof RangeError) return [];
+    throw error;
+  }
+}
+
+function isDocument(value: Buffer): boolean {
+  return isUtf8(value) && /^\s*[[{]/.test(value.toString());
+}
+
+export function formatJson(value: JsonValue): string {
+  // `writeJson` supports big integers, but makes the `&` of a URL unreadable.
+  return typeof value === "string" ? JSON.stringify(value) : writeJson(value);
+}

@@ -15,10 +15,11 @@ import type { FlagSet } from "../flags.ts";
 import { createHiddenKeysError, fetchReadAccess } from "../hidden-by-acls.ts";
 import { formatKeyCount } from "../history/common.ts";
 import { fileExists, isDirectory, readFolder, readStdinText, readTextFile } from "../input.ts";
+import { isReadOnlyRun } from "../plan.ts";
 import { INCOMPLETE_MARK_TITLE, removeIncompleteMarks } from "./incomplete-mark.ts";
 import { parseSettingsDocument } from "./parse-document.ts";
 import { parseKeyTree, type TreeOptions } from "./parse-tree.ts";
-import { isReadOnlyRun, PLAN_FLAGS, runPlan, shouldHideValues } from "./run-plan.ts";
+import { PLAN_FLAGS, runPlan, shouldHideValues } from "./run-plan.ts";
 import type { SourceOptions } from "./source-file.ts";
 import { type KeyTree, parseListStyle, toFolderPrefix, validateTreeKey } from "./tree.ts";
 

@@ -1,11 +1,20 @@
 // Prints what a plan would change.
 import { isUtf8 } from "node:buffer";
 import { structuredPatch } from "jsdiff";
-import type { RestoreChange } from "../../api/client/index.ts";
 import type { Terminal } from "../command.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import { MAX_PREVIEW_LENGTH, previewValue } from "../history/common.ts";
 import { type DocumentChange, listDocumentChanges } from "./document-changes.ts";
+
+/** A change of a key, or of another object that can be shown as a value. */
+interface ShownChange {
+  readonly action: "create" | "update" | "delete";
+  readonly key: string;
+  readonly entry: { readonly value: Buffer };
+  readonly current?: { readonly value: Buffer } | undefined;
+  readonly isLocked?: boolean | undefined;
+  readonly isSuperseded?: boolean | undefined;
+}
 
 interface DifferenceOptions {
   /** Lifts the limits on the number of keys and lines, and shows new and deleted values whole. */
@@ -29,7 +38,7 @@ const MARKS = { create: "+", update: "~", delete: "-" } as const;
 
 /** Prints the changes, by default with the deletions first, and then the totals. */
 export function printDifference(
-  changes: readonly RestoreChange[],
+  changes: readonly ShownChange[],
   options: DifferenceOptions,
   terminal: Terminal,
 ): void {
@@ -46,7 +55,7 @@ export function printDifference(
   terminal.print(totals.join(", "));
 }
 
-function formatChange(change: RestoreChange, options: DifferenceOptions): string {
+function formatChange(change: ShownChange, options: DifferenceOptions): string {
   const { showsAll, hidesValues, isOneLine, conflictReason } = options;
   const name = `${MARKS[change.action]} ${escapeToSingleLine(change.key)}`;
   const note = formatSkipNote(change, conflictReason);
@@ -98,7 +107,7 @@ function findPreviewStart(from: string, to: string): number {
 }
 
 function formatSkipNote(
-  { isLocked, isSuperseded, current }: RestoreChange,
+  { isLocked, isSuperseded, current }: ShownChange,
   conflictReason: string,
 ): string {
   if (isSuperseded) return ` (${conflictReason}, will be skipped)`;

@@ -1,4 +1,5 @@
 // Shows a plan, asks, commits it and reports the result, for all commands that write keys in bulk.
+
 import {
   blocksUndo,
   type HistoryClient,
@@ -11,16 +12,15 @@ import {
 } from "../../api/client/index.ts";
 import { quoteShellWord } from "../../lib/util/shell.ts";
 import type { Command, Terminal } from "../command.ts";
-import { type CommandContext, failCommand, reportCommandError } from "../command-helpers.ts";
+import { type CommandContext, reportCommandError } from "../command-helpers.ts";
 import { confirm } from "../confirm.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
 import { findLatestIndex, formatKeyCount } from "../history/common.ts";
 import type { SavedPlan } from "../history/saved-plan.ts";
+import { confirmPlan, EXIT_DIFFERENT, isReadOnlyRun } from "../plan.ts";
 import { printDifference } from "./difference.ts";
 
-/** The exit code if keys still differ from their source. */
-const EXIT_DIFFERENT = 2;
 const WORDING = {
   apply: { question: "Apply these changes?", done: "Applied" },
   import: { question: undefined, done: "Imported" },
@@ -44,10 +44,6 @@ interface PlanContext extends CommandContext {
   readonly history: HistoryClient;
   /** Saves the plan to disk, because its writes may evict the history that it was made from. */
   readonly saved?: SavedPlan | undefined;
-}
-
-export function isReadOnlyRun(flags: FlagSet): boolean {
-  return flags.bool("check") || flags.bool("dry-run");
 }
 
 /** Reports whether to hide values. Output that is not a terminal often ends up in a log. */
@@ -79,11 +75,7 @@ export async function runPlan(plan: RestorePlan, context: PlanContext): Promise<
     return hasDrift || plan.purged.length > 0 ? EXIT_DIFFERENT : 0;
   }
   const asks = question !== undefined && !isBlocked(plan, flags);
-  if (asks && !flags.bool("yes") && !(await confirm(question)))
-    return failCommand(
-      terminal,
-      `Nothing was ${done.toLowerCase()}. To ${command} without asking, add -yes`,
-    );
+  if (asks && !(await confirmPlan({ command, question, done }, context))) return 1;
   const startIndex = await findLatestIndex(history, plan.prefix);
   if (!isAtomicPlan(plan)) await saved?.save(plan, startIndex);
   const result = await commitPlan(plan, context);

@@ -92,6 +92,6 @@ function handleCall(endpoint: HttpEndpoint, context: HttpContext): Middleware<Re
       if (ctx.headerSent) ctx.res.destroy();
       else await setRouteResponse(ctx, failure, pretty, context);
     }
-    recordRequest(endpoint, call, ctx.status, startedAt, context);
+    recordRequest(endpoint, call, { status: ctx.status, body: response.body }, startedAt, context);
   };
 }

@@ -6,6 +6,7 @@ import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { getErrorMessage, isCancellation, KvorumError } from "../../lib/util/errors.ts";
 import { handleRoute } from "./access.ts";
 import { BLOCKED_ENDPOINT_MESSAGE, type RequestAccessPolicy } from "./access-policy.ts";
+import { beginAudit } from "./audit.ts";
 import { bufferRequestBody, checkDeclaredBodySize, drainRequestBody } from "./body.ts";
 import { MethodNotAllowedError, toErrorResponse } from "./errors.ts";
 import { redactErrorTokens, redactUrlTokens } from "./redact.ts";
@@ -28,6 +29,7 @@ export async function dispatchApiRequest(
     if (gate.blocks(call.path)) return textResponse(403, BLOCKED_ENDPOINT_MESSAGE);
     const route = endpoint.byMethod.get(call.method) ?? endpoint.fallback;
     if (route === undefined) return handleUnsupportedMethod(endpoint, call);
+    beginAudit(route, call, context);
     if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
     if (route.body?.kind === "collect") {
       const limits = route.body.limit(context.config);
@@ -79,6 +81,7 @@ function startBufferedCall(
 ): MaybeAsync<RouteResponse> {
   gate.admit(call.source.remoteAddress);
   if (gate.blocks(call.path)) return textResponse(403, BLOCKED_ENDPOINT_MESSAGE);
+  beginAudit(route, call, context);
   if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
   return context.writes.runRoute(route.path, call, () => handleRoute(route, call, context));
 }

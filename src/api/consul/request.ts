@@ -3,6 +3,7 @@ import { onClientGone, setKeptAlive } from "../../lib/platform/index.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { BROWSER_HEADERS, type RequestOrigin } from "../callers/index.ts";
+import type { ApiRequestAudit } from "./audit.ts";
 import { keepOpenAfterServerClose } from "./connections/open-connections.ts";
 import type { QueryParams } from "./query.ts";
 
@@ -51,8 +52,8 @@ export class HttpApiRequest {
   bodyReceivedAt: number | undefined;
   /** The error with which the request has failed, if it has. */
   error: unknown;
-  /** The name of the affected object, for the audit log. */
-  auditedName: string | undefined;
+  /** The request's audit record. Undefined if the audit log is off, or omits such requests. */
+  audit: ApiRequestAudit | undefined;
   readonly source: RequestTransportInfo;
 
   constructor(

@@ -84,6 +84,11 @@ export interface Route {
   readonly allowsFastPath?: boolean;
   /** If set, failed and slow requests count toward the `api-degraded` problem under this name. */
   readonly requestKind?: string;
+  /**
+   * Whether the audit log records the requests that are not denied. By default, it records those
+   * of every method but GET.
+   */
+  readonly isAudited?: boolean;
   /** Handles a request. A thrown `KvorumError` is converted to a response by `errors.ts`. */
   readonly handle: (call: HttpApiRequest, context: RouteContext) => MaybeAsync<RouteResponse>;
 }

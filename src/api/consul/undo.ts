@@ -5,7 +5,6 @@ import {
   byteStringToUtf8,
   bytesToByteString,
 } from "../../lib/util/byte-string.ts";
-import type { JsonObject } from "../../lib/util/json.ts";
 import { prependPages } from "../../lib/util/page-stream.ts";
 import type { HistoryRows, KvEntry, KvWriteOp, RevertedKey, UndoRow } from "../../model/index.ts";
 import {
@@ -33,6 +32,12 @@ type RestoreBatch = (batch: {
   readonly writes: readonly KvWriteOp[];
 }) => Promise<readonly ByteString[]>;
 
+type UndoResponse = {
+  readonly Restored: number;
+  readonly Conflicts: readonly string[];
+  readonly Purged: readonly string[];
+};
+
 /**
  * Reverts the keys of an undo, and returns the body of the response. Unless `allowsPartial`, an undo
  * that fits in one transaction is atomic.
@@ -41,7 +46,7 @@ export async function runUndo(
   { value, more }: HistoryRows<UndoRow>,
   allowsPartial: boolean,
   restore: RestoreBatch,
-): Promise<JsonObject> {
+): Promise<UndoResponse> {
   const changeId = createChangeId();
   const result = { Restored: 0, Conflicts: [] as string[], Purged: [] as string[] };
   const operation = nameUndoOperation(value.find((row) => "id" in row)?.id ?? "");

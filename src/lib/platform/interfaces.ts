@@ -432,23 +432,45 @@ export interface OsSignalSource {
   onSignal(listener: (signal: StopSignal) => void): Disposable;
 }
 
+/** An object that an audited request changes. */
+export interface AuditedObject {
+  readonly action: "write" | "delete" | "use";
+  /** Such as `key`, `prefix`, `service` or `token`. */
+  readonly type: string;
+  readonly name: string;
+  readonly id?: string | undefined;
+  /** The node of a service or check. */
+  readonly node?: string | undefined;
+  /** What a token, role or binding rule grants, such as `policy:global-management`. */
+  readonly grants?: readonly string[] | undefined;
+}
+
 /** An audit log entry for a write request or a denied request. */
 export interface AuditRecord {
   /** The token's accessor ID, which is not secret. Empty if ACLs are disabled. */
   readonly accessorId: string;
+  /** The token's description, or the identity that logged in. */
+  readonly tokenName?: string | undefined;
   /** The caller of the Kubernetes API, and the user that it asked to act as. */
   readonly user?: string | undefined;
   readonly impersonatedUser?: string | undefined;
-  /** The name of the affected object, which the path of a creation or a path with an ID lacks. */
+  /** The name of a Kubernetes or Engine API object, which the path of a creation lacks. */
   readonly object?: string | undefined;
+  readonly objects?: readonly AuditedObject[] | undefined;
+  /** Number of objects that did not fit in `objects`. */
+  readonly omittedObjects?: number | undefined;
   readonly method: string;
   /** The request path without the query string, which can contain tokens. */
   readonly path: string;
+  /** The query parameters that are known to be neither values nor secrets. */
+  readonly query?: Readonly<Record<string, string>> | undefined;
   /** The client's `ip:port`, or empty for a Unix socket. */
   readonly from: string;
   readonly userAgent: string;
   readonly host: string;
   readonly status: number;
+  /** Set if the status reports success, but all or some of the writes were skipped. */
+  readonly outcome?: "not-applied" | "partial" | undefined;
 }
 
 /** The memory that this process may use. */

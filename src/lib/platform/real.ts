@@ -1,7 +1,7 @@
-import { randomUUID } from "node:crypto";
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Scope } from "../util/scope.ts";
+import { formatAuditRecord } from "./audit-record.ts";
 import { EventLoopLagProbe } from "./event-loop/loop-lag.ts";
 import { registerQueueMetrics } from "./flow/queue-metrics.ts";
 import { LocalFileSystem } from "./fs/files.ts";
@@ -9,7 +9,6 @@ import { hostDisks } from "./fs/host-disks.ts";
 import { LocalPrivateFileWriter } from "./fs/private-files.ts";
 import { OsHostInfoProvider } from "./host-info.ts";
 import type {
-  AuditRecord,
   EventLoopLagMonitor,
   LogLevel,
   MemoryLimits,
@@ -178,39 +177,6 @@ const lazyGrpcClient: GrpcClient = {
     return new RealGrpcClient().call(request);
   },
 };
-
-/** The name in a refused request has not been validated. */
-const MAX_AUDITED_NAME_LENGTH = 256;
-
-/** Formats a record as one JSON object, with the field names of Consul Enterprise's audit log. */
-function formatAuditRecord(record: AuditRecord, at: number): string {
-  const time = new Date(at).toISOString();
-  return JSON.stringify({
-    created_at: time,
-    event_type: "audit",
-    payload: {
-      id: randomUUID(),
-      version: "1",
-      type: "HTTPEvent",
-      timestamp: time,
-      auth: {
-        accessor_id: record.accessorId,
-        user: record.user,
-        impersonated_user: record.impersonatedUser,
-      },
-      request: {
-        operation: record.method,
-        endpoint: record.path,
-        object: record.object?.slice(0, MAX_AUDITED_NAME_LENGTH),
-        remote_addr: record.from,
-        user_agent: record.userAgent,
-        host: record.host,
-      },
-      response: { status: String(record.status) },
-      stage: "OperationComplete",
-    },
-  });
-}
 
 /** Returns the memory limits of this process. */
 function readMemoryLimits(): MemoryLimits {

@@ -152,7 +152,7 @@ class FastExchange implements Exchange, RequestTransportInfo {
         });
       }
       recordOutcome(route, call, startedAt, this.#context);
-      recordRequest(target.endpoint, call, response.status, startedAt, this.#context);
+      recordRequest(target.endpoint, call, response, startedAt, this.#context);
       if (sending === undefined) onDone();
       else void sending.then(onDone);
     });

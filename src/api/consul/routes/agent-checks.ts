@@ -84,6 +84,9 @@ export const agentCheckRoutes: readonly Route[] = [
         (body) => decodeCheckDefinition(unwrapConfigDefinition(body, "check")),
         DECODE_ERROR_PREFIX,
       );
+      const { name, id } = input;
+      const node = context.config.nodeName;
+      call.audit?.add([{ action: "write", type: "check", name, id: id || name, node }]);
       await context.agent.local.registerCheck(applyRequestToken(input, call));
       await context.agent.local.waitForCatalog();
       return emptyResponse(200);

@@ -101,6 +101,9 @@ export const agentServiceRoutes: readonly Route[] = [
         (body) => decodeServiceDefinition(unwrapConfigDefinition(body, "service")),
         DECODE_ERROR_PREFIX,
       );
+      const { name, id } = definition;
+      const node = context.config.nodeName;
+      call.audit?.add([{ action: "write", type: "service", name, id: id || name, node }]);
       const replace = call.query.get("replace-existing-checks");
       const replaceExistingChecks =
         call.query.has("replace-existing-checks") && (replace === "" || replace === "true");

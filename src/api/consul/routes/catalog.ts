@@ -25,6 +25,7 @@ import {
   writeServiceTags,
   writeStringList,
 } from "../../../model/index.ts";
+import { describeDeregistration, describeRegistration } from "../audited-objects.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { parseCacheControl } from "../cache-control.ts";
 import {
@@ -149,6 +150,8 @@ export const catalogRoutes: readonly Route[] = [
         node: { ...input.registration.node, datacenter: datacenter || context.config.datacenter },
       };
       const options = { datacenter, token: input.token || call.token };
+      call.audit?.attributeTo(options.token);
+      call.audit?.add(describeRegistration(registration));
       await context.writes.run(call, datacenter, () =>
         context.backend.call("Catalog.Register", { registration, options }),
       );
@@ -173,6 +176,8 @@ export const catalogRoutes: readonly Route[] = [
         datacenter: getTargetDatacenter(call, context, datacenter),
         token: token || call.token,
       };
+      call.audit?.attributeTo(options.token);
+      call.audit?.add([describeDeregistration(what)]);
       const wholeNode = what.serviceId === "" && what.checkId === "";
       const headers =
         wholeNode && what.node !== ""

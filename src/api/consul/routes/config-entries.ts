@@ -38,6 +38,7 @@ export const configEntryRoutes: readonly Route[] = [
         decodeConfigEntry,
         "Request decoding failed: ",
       );
+      call.audit?.add([{ action: "write", type: "config-entry", name: `${kind}/${name}` }]);
       const applied = await callBackend(call, context, "ConfigEntry.Apply", {
         entry: { kind, name, fields: writeJson(fields) },
         cas: parseCas(call),

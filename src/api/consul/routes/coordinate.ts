@@ -103,6 +103,8 @@ export const coordinateRoutes: readonly Route[] = [
         decodeCoordinateUpdate,
         DECODE_ERROR_PREFIX,
       );
+      call.audit?.attributeTo(token || call.token);
+      call.audit?.add([{ action: "write", type: "coordinate", name: update.node }]);
       await context.backend.call("Coordinate.Update", {
         update,
         options: {

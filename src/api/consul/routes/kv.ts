@@ -16,6 +16,7 @@ import {
   writeKvPage,
   writeSingleKvEntryList,
 } from "../../../model/index.ts";
+import { describeKeyOperation } from "../audited-objects.ts";
 import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
 import { createKeyWriteCheck } from "../ignored-parameters.ts";
 import { type KeyListFormat, parseKeyRange, respondWithKeys } from "../key-pages.ts";
@@ -286,6 +287,7 @@ function sendWrite(
   context: RouteContext,
   write: KvWriteOp,
 ): MaybeAsync<MethodResponse<"KV.Apply">> {
+  call.audit?.add(describeKeyOperation(write));
   const options = parseKeyedWriteOptions(call, context);
   const send = (): MaybeAsync<MethodResponse<"KV.Apply">> =>
     context.backend.call("KV.Apply", { write, wantsIndex: true, options });

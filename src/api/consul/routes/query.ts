@@ -85,6 +85,7 @@ export const queryRoutes: readonly Route[] = [
     async handle(call, context) {
       const query = decodeBody(call.body, decodePreparedQuery, DECODE_ERROR_PREFIX);
       const id = await callBackend(call, context, "Query.Create", { query });
+      call.audit?.add([{ action: "write", type: "query", name: query.name, id }]);
       return jsonResponse(`{"ID":${quoteJson(id)}}`);
     },
   },

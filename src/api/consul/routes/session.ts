@@ -61,6 +61,9 @@ export const sessionRoutes: readonly Route[] = [
         session: call.query.has("lease") ? { ...session, isLease: true } : session,
         options: parseKeyedWriteOptions(call, context),
       });
+      call.audit?.add([
+        { action: "write", type: "session", name: session.name, id, node: session.node },
+      ]);
       return jsonResponse(`{"ID":${quoteJson(id)}}`);
     },
   },

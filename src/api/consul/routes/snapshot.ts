@@ -36,6 +36,7 @@ export const snapshotRoutes: readonly Route[] = [
       },
     ],
     responses: { 200: "A gzipped archive with checksums" },
+    isAudited: true,
     async handle(call, context) {
       const { chunks, meta } = await context.backend.saveSnapshot(
         {

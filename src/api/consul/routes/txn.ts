@@ -10,6 +10,7 @@ import {
   writeTxnErrors,
   writeTxnResult,
 } from "../../../model/index.ts";
+import { describeTxnOperation } from "../audited-objects.ts";
 import { decodeBody } from "../body.ts";
 import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
 import { addLiveAgentWarning } from "../live-agent.ts";
@@ -58,6 +59,7 @@ const txnRoute: Route = {
       );
     for (const op of request.ops) rejectLargeValue(op, context);
     if (request.writes) {
+      call.audit?.add(request.ops.flatMap(describeTxnOperation));
       const { callerKey, ...options } = parseKeyedWriteOptions(call, context);
       const paged = {
         datacenter: options.datacenter,

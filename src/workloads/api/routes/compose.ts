@@ -23,7 +23,7 @@ import {
 } from "../../../lib/util/schema.ts";
 import { unwrapControlResult } from "../../../model/workload/index.ts";
 import type { ClusterClient, UploadedProject } from "../compose/index.ts";
-import { decodeApplyRequest } from "./workload.ts";
+import { decodeApplyRequest, describeAppliedObjects } from "./workload.ts";
 
 interface ComposeRequest extends UploadedProject {
   readonly removeOrphans?: boolean;
@@ -134,7 +134,11 @@ function createClusterClient(call: HttpApiRequest, context: RouteContext): Clust
         basis,
         options: parseWriteOptions(call, context),
       };
-      return unwrapControlResult(await context.backend.call("Workload.Apply", request)).objects;
+      const { objects } = unwrapControlResult(
+        await context.backend.call("Workload.Apply", request),
+      );
+      if (!request.apply.dryRun) call.audit?.add(describeAppliedObjects(objects));
+      return objects;
     },
   };
 }

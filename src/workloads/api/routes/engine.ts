@@ -130,7 +130,7 @@ async function handleEngineRequest(
       context.platform.clock,
       call.method === "GET" ? call.onGone : undefined,
     );
-  if (context.platform.audit !== undefined) call.auditedName = await findAuditedName(request, send);
+  if (call.audit !== undefined) call.audit.object = await findAuditedName(request, send);
   const response = await send(request);
   return toRouteResponse((await swarm?.refine?.(request, response)) ?? response, headers);
 }

@@ -38,9 +38,9 @@ export const streamRoutes: readonly Route[] = [
       404: "The task does not exist",
     },
     async handle(call, context) {
-      const key = await callBackend(call, context, "Stream.Open", {
-        request: decode(call, streamRequestSchema),
-      });
+      const request = decode(call, streamRequestSchema);
+      call.audit?.add([{ action: "use", type: "task", name: "", id: request.taskId }]);
+      const key = await callBackend(call, context, "Stream.Open", { request });
       return jsonResponse(JSON.stringify({ key }));
     },
   },
@@ -49,6 +49,8 @@ export const streamRoutes: readonly Route[] = [
     path: "/v1/workload/stream/*operation",
     description: "Use an open stream to a task",
     parameters: [pathParam("operation", "`send`, `receive`, `keep-alive` or `close`")],
+    // The request that opened the stream was recorded.
+    isAudited: false,
     body: createJsonBodyRule("`key`, and for `send` the `frames`, with their `data` in base64"),
     responses: {
       200: "`outcome` for `send`, `frames` and `isClosed` for `receive`, `isAlive` for `keep-alive`",

@@ -15,13 +15,19 @@ import {
   type RouteResponse,
 } from "../../../api/consul/responses/route-response.ts";
 import { pathParam, type Route } from "../../../api/consul/route.ts";
-import { type Clock, type JsonStream, runPageStep } from "../../../lib/platform/index.ts";
+import {
+  type AuditedObject,
+  type Clock,
+  type JsonStream,
+  runPageStep,
+} from "../../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { type PageStream, prependPages } from "../../../lib/util/page-stream.ts";
 import {
   type AgentClusterInventory,
   APPLY_BASIS_HEADER,
+  type AppliedObject,
   type ApplyRequest,
   applyRequestSchema,
   ControlError,
@@ -50,10 +56,11 @@ export const workloadRoutes: readonly Route[] = [
       409: "An object is in use, has another owner or has a newer version, and nothing was changed",
     },
     async handle(call, context) {
-      const result = await callBackend(call, context, "Workload.Apply", {
-        apply: decodeBody(call.body, decodeApplyRequest, "invalid JSON: "),
-        basis: call.header(APPLY_BASIS_HEADER) || undefined,
-      });
+      const apply = decodeBody(call.body, decodeApplyRequest, "invalid JSON: ");
+      const basis = call.header(APPLY_BASIS_HEADER) || undefined;
+      const result = await callBackend(call, context, "Workload.Apply", { apply, basis });
+      if ("value" in result && !apply.dryRun)
+        call.audit?.add(describeAppliedObjects(result.value.objects));
       return toResponse(result);
     },
   },
@@ -84,9 +91,11 @@ export const workloadRoutes: readonly Route[] = [
     responses: { 200: "The change is stored", 404: "A service does not exist" },
     async handle(call, context) {
       const decode = (body: unknown): RunStateChange => decodeRequest(runStateChangeSchema, body);
-      const result = await callBackend(call, context, "Service.SetRunState", {
-        change: decodeBody(call.body, decode, "invalid JSON: "),
-      });
+      const change = decodeBody(call.body, decode, "invalid JSON: ");
+      call.audit?.add(
+        change.serviceIds.map((id) => ({ action: "write", type: "service", name: "", id })),
+      );
+      const result = await callBackend(call, context, "Service.SetRunState", { change });
       return toResponse("error" in result ? result : { value: {} });
     },
   },
@@ -201,4 +210,18 @@ function encodeNamespace(clock: Clock, pages: PageStream<NamespaceContents>): Js
 
 function toJson(value: object): string {
   return writeJson(value as JsonValue);
+}
+
+/** Returns the objects that an apply has changed, for the audit log. */
+export function describeAppliedObjects(
+  objects: readonly AppliedObject[],
+): readonly AuditedObject[] {
+  return objects
+    .filter(({ action }) => action !== "unchanged")
+    .map(({ action, kind, name, id }) => ({
+      action: action === "remove" ? "delete" : "write",
+      type: kind,
+      name,
+      id,
+    }));
 }

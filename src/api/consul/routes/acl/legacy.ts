@@ -11,6 +11,7 @@ import {
   writeLegacyToken,
 } from "../../../../model/index.ts";
 import { requirePermission } from "../../agent-acl.ts";
+import { describeAclRows } from "../../audited-objects.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
 import {
@@ -80,6 +81,7 @@ export const legacyAclRoutes: readonly Route[] = [
         of: call.name,
         options: parseReadOptions(call, context),
       });
+      call.audit?.add(describeAclRows("delete", value));
       for (const { id } of getAclRows(value, "aclTokens"))
         await context.backend.call("Acl.Delete", { table: "aclTokens", id, options });
       return TRUE_RESPONSE;
@@ -189,6 +191,7 @@ export const legacyAclRoutes: readonly Route[] = [
     parameters: [],
     body: createJsonBodyRule("A list of Resource, Segment, Access"),
     responses: { 200: "The same list, each with Allow" },
+    isAudited: false,
     async handle(call, context) {
       const requests = decodeBody(
         call.body,
@@ -283,6 +286,7 @@ async function write(
   input: AclWriteRequest,
 ): Promise<RouteResponse> {
   const found = await callBackend(call, context, "Acl.Write", { input });
+  call.audit?.add(describeAclRows("write", found));
   return jsonResponse(`{"ID":${quoteJson(getAclRows(found, "aclTokens")[0]?.secretId ?? "")}}`);
 }
 

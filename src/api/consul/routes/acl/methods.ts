@@ -11,6 +11,7 @@ import {
   writeBindingRule,
   writeToken,
 } from "../../../../model/index.ts";
+import { describeAclRows } from "../../audited-objects.ts";
 import { createJsonBodyRule } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { callBackend, parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
@@ -24,6 +25,7 @@ import {
   createAclRoute,
   createAclWriteRoute,
   decodeAclBody,
+  getAclRows,
   respondWithFirstAclRow,
 } from "./shared.ts";
 
@@ -58,10 +60,14 @@ export const authMethodRoutes: readonly Route[] = [
     responses: { 200: "The token", 400: "The request body is invalid" },
     async handle(call, context) {
       const input = decodeAclBody(call, decodeLoginRequest, "Failed to decode request body: ");
+      call.audit?.add([{ action: "use", type: "auth-method", name: input.authMethod }]);
       const created = await context.backend.call("Acl.Login", {
         ...input,
         options: { ...parseWriteOptions(call, context), token: "" },
       });
+      call.audit?.add(describeAclRows("write", created));
+      for (const { secretId } of getAclRows(created, "aclTokens"))
+        call.audit?.attributeTo(secretId);
       return respondWithFirstAclRow(created, "aclTokens", writeToken);
     },
   }),
@@ -72,6 +78,7 @@ export const authMethodRoutes: readonly Route[] = [
     parameters: WRITE_PARAMETERS,
     responses: { 200: "true" },
     async handle(call, context) {
+      await call.audit?.waitForCaller();
       await callBackend(call, context, "Acl.Logout", {});
       return TRUE_RESPONSE;
     },

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
+import { ignoreOperationalError } from "../../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
 import type {
   AclEncodeContext,
@@ -10,6 +11,7 @@ import type {
   AclWriteRequest,
   ReadMeta,
 } from "../../../../model/index.ts";
+import { describeAclRows } from "../../audited-objects.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
 import {
@@ -226,6 +228,7 @@ export function createAclWriteRoute<T extends AclTable, Input>(
       const input = toAclWrite(decoded, call);
       await codec.validate?.(decoded, call, context);
       const found = await callBackend(call, context, "Acl.Write", { input });
+      call.audit?.add(describeAclRows("write", found));
       return respondWithFirstAclRow(found, codec.table, codec.write);
     },
   });
@@ -260,6 +263,15 @@ export function createAclDeleteRoute(
     },
     async handle(call, context) {
       if (call.rest === "") throw createBadRequestError(`Missing ${missing}`);
+      if (call.audit !== undefined) {
+        // Nothing maps the ID to a name after the deletion.
+        const options = parseReadOptions(call, context);
+        const query = { table, by: "id", of: call.name, options } as const;
+        const found = await readFromBackend(call, context, "Acl.Read", query).catch(
+          ignoreOperationalError,
+        );
+        if (found !== undefined) call.audit.add(describeAclRows("delete", found.value));
+      }
       await callBackend(call, context, "Acl.Delete", { table, id: call.name });
       return TRUE_RESPONSE;
     },

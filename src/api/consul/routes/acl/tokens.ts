@@ -13,6 +13,7 @@ import {
   writeRole,
   writeToken,
 } from "../../../../model/index.ts";
+import { describeAclRows } from "../../audited-objects.ts";
 import { createJsonBodyRule } from "../../body.ts";
 import { createBadRequestError, MethodNotAllowedError } from "../../errors.ts";
 import { parseBool } from "../../numbers.ts";
@@ -75,6 +76,7 @@ export const tokenRoutes: readonly Route[] = [
           ? ""
           : decodeAclBody(call, decodeBootstrapSecret, "Request decode failed: ");
       const created = await callBackend(call, context, "Acl.Bootstrap", { secretId });
+      call.audit?.add(describeAclRows("write", created));
       return respondWithFirstAclRow(created, "aclTokens", writeBootstrapToken);
     },
   }),

@@ -1,5 +1,6 @@
 // These are routes of their own, because Consul would ignore new parameters of /v1/kv and
 // answer with current data. None responds with 404, so that status identifies such an agent.
+
 import { formatGoJsonTime, parseRfc3339Time } from "../../../../lib/platform/index.ts";
 import {
   type ByteString,
@@ -29,11 +30,13 @@ import {
   type KeyVersion,
   type KvEntry,
   type KvWriteOp,
+  type MethodRequest,
   type MethodResponse,
   type RetentionLimits,
   type UndoRow,
   writeKvEntry,
 } from "../../../../model/index.ts";
+import { describeKeyOperation } from "../../audited-objects.ts";
 import { decodeBody, decodeRequest } from "../../body.ts";
 import { MAX_JSON_BYTES } from "../../limits.ts";
 import { callPaged, parseDurationParamMs, parseLimitParam, WRITE_PARAMETERS } from "../../reads.ts";
@@ -161,8 +164,7 @@ export const keyHistoryRoutes: readonly Route[] = [
           `A value exceeds kv_max_value_size (${kvMaxValueBytes}): ${quoteGoBytes(large.key)}`,
         );
       const changeId = call.query.get("change");
-      const keys = await callPaged(call, context, "History.Restore", {
-        prefix: call.rest,
+      const keys = await restoreKeys(call, context, {
         writes,
         ...(changeId !== "" && { changeId }),
         ...(call.query.has("operation") && { operation: call.query.get("operation") }),
@@ -225,8 +227,11 @@ export const keyHistoryRoutes: readonly Route[] = [
       const { runUndo } = await import("../../undo.ts");
       const rows = await readUndo(call, context, 0);
       const result = await runUndo(rows, call.query.has("partial"), (batch) =>
-        callPaged(call, context, "History.Restore", { prefix: call.rest, ...batch }),
+        restoreKeys(call, context, batch),
       );
+      // The undo skips some keys without trying to write them.
+      if (call.audit !== undefined && result.Conflicts.length + result.Purged.length > 0)
+        call.audit.outcome = result.Restored === 0 ? "not-applied" : "partial";
       return jsonResponse(writeJson(result));
     },
   },
@@ -287,6 +292,27 @@ export const keyHistoryRoutes: readonly Route[] = [
     },
   },
 ];
+
+/** Writes one transaction of a bulk write, and returns the keys that were locked or had changed. */
+async function restoreKeys(
+  call: HttpApiRequest,
+  context: RouteContext,
+  batch: Omit<MethodRequest<"History.Restore">, "options" | "prefix">,
+): Promise<readonly ByteString[]> {
+  const { audit } = call;
+  let attempted = batch.writes;
+  try {
+    const request = { ...batch, prefix: call.rest };
+    const conflicts = await callPaged(call, context, "History.Restore", request);
+    if (audit === undefined || conflicts.length === 0) return conflicts;
+    const skipped = new Set(conflicts);
+    attempted = batch.atomic ? [] : attempted.filter((op) => !("key" in op && skipped.has(op.key)));
+    audit.outcome = attempted.length === 0 ? "not-applied" : "partial";
+    return conflicts;
+  } finally {
+    audit?.add(attempted.flatMap(describeKeyOperation));
+  }
+}
 
 function readUndo(
   call: HttpApiRequest,

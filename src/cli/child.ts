@@ -1,6 +1,12 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { constants } from "node:os";
 import { toFileError } from "../lib/util/file-error.ts";
 import { selectShell, withNestedShellLevel } from "../lib/util/shell.ts";
+
+/** A shell reports a process that a signal has ended as this number plus that of the signal. */
+export const SIGNAL_EXIT_BASE = 128;
+const EXIT_NOT_EXECUTABLE = 126;
+const EXIT_NOT_FOUND = 127;
 
 /** Describes a user command to run as a child process. */
 export interface ChildProcessOptions {
@@ -15,18 +21,19 @@ export interface ChildProcessOptions {
   readonly input: "none" | "inherit" | Uint8Array;
 }
 
-/** Result of a child process: success, or a failure with a Go-style error message. */
-type ChildProcessResult =
+/** Success, or a failure with a Go-style error message. `exitCode` is what a shell would report. */
+type ChildProcessResult = { readonly exitCode: number } & (
   | { readonly kind: "done" }
   | { readonly kind: "not-started"; readonly reason: string }
-  | { readonly kind: "failed"; readonly reason: string; readonly wasKilled: boolean };
+  | { readonly kind: "failed"; readonly reason: string; readonly wasKilled: boolean }
+);
 
 export interface ChildProcessHandle {
   /** `undefined` if the child did not start. */
   readonly pid: number | undefined;
   readonly ended: Promise<ChildProcessResult>;
   /** Sends a signal to the child and to any processes that its shell started. */
-  kill(signal: "SIGTERM" | "SIGKILL"): void;
+  kill(signal: NodeJS.Signals): void;
 }
 
 /**
@@ -43,11 +50,22 @@ export function startChildProcess({
   const program = shell ? selectShell(env) : (words[0] ?? "");
   const args = shell ? ["-c", words.join(" ")] : words.slice(1);
   const stdin = input === "inherit" ? "inherit" : input === "none" ? "ignore" : "pipe";
-  const child = spawn(program, args, {
-    env: stdin === "pipe" ? withNestedShellLevel(env) : { ...env },
-    stdio: [stdin, "inherit", "inherit"],
-    detached: input !== "inherit",
-  });
+  let child: ChildProcess;
+  try {
+    child = spawn(program, args, {
+      env: stdin === "pipe" ? withNestedShellLevel(env) : { ...env },
+      stdio: [stdin, "inherit", "inherit"],
+      detached: input !== "inherit",
+    });
+  } catch (error) {
+    // Node throws some system errors, such as ENOTDIR, instead of emitting them.
+    if (!(error instanceof Error && "syscall" in error)) throw error;
+    return {
+      pid: undefined,
+      ended: Promise.resolve(describeStartFailure(error, program)),
+      kill() {},
+    };
+  }
   if (child.stdin !== null && typeof input === "object") {
     child.stdin.on("error", () => {}); // The child is not required to read its input.
     child.stdin.end(input);
@@ -61,20 +79,13 @@ export function startChildProcess({
 
 function waitForExit(child: ChildProcess, program: string): Promise<ChildProcessResult> {
   return new Promise((resolve) => {
-    child.on("error", (error) => {
-      const missing = "code" in error && error.code === "ENOENT" && !program.includes("/");
-      resolve({
-        kind: "not-started",
-        reason: missing
-          ? `exec: ${JSON.stringify(program)}: executable file not found in $PATH`
-          : toFileError(error, "fork/exec", program).message,
-      });
-    });
+    child.on("error", (error) => resolve(describeStartFailure(error, program)));
     child.on("exit", (code, signal) => {
-      if (code === 0) resolve({ kind: "done" });
+      if (code === 0) resolve({ kind: "done", exitCode: 0 });
       else
         resolve({
           kind: "failed",
+          exitCode: code ?? SIGNAL_EXIT_BASE + (signal ? constants.signals[signal] : 0),
           wasKilled: code === null,
           reason: code === null ? `signal: ${describeSignal(signal)}` : `exit status ${code}`,
         });
@@ -82,7 +93,19 @@ function waitForExit(child: ChildProcess, program: string): Promise<ChildProcess
   });
 }
 
-function killGroup(child: ChildProcess, signal: "SIGTERM" | "SIGKILL"): void {
+function describeStartFailure(error: Error, program: string): ChildProcessResult {
+  const isMissing = "code" in error && error.code === "ENOENT";
+  return {
+    kind: "not-started",
+    exitCode: isMissing ? EXIT_NOT_FOUND : EXIT_NOT_EXECUTABLE,
+    reason:
+      isMissing && !program.includes("/")
+        ? `exec: ${JSON.stringify(program)}: executable file not found in $PATH`
+        : toFileError(error, "fork/exec", program).message,
+  };
+}
+
+function killGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
   try {
     process.kill(-child.pid, signal);

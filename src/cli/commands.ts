@@ -108,6 +108,10 @@ const kv: CommandGroup = {
       "Imports keys from a JSON export",
       async () => (await import("./consul/kv-import.ts")).kvImportCommand,
     ),
+    layers: createLeafCommand(
+      "Shows merged settings, and the layer of each value (Kvorum only)",
+      async () => (await import("./keys/layers.ts")).kvLayersCommand,
+    ),
     "purge-history": fromHistory("kvPurgeHistoryCommand", "Deletes the earlier versions of keys"),
     put: createLeafCommand(
       "Writes a key",
@@ -296,6 +300,10 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     debug: createLeafCommand(
       "Captures debugging information from an agent",
       async () => (await import("./consul/debug.ts")).debugCommand,
+    ),
+    env: createLeafCommand(
+      "Runs a program with settings in its environment (Kvorum only)",
+      async () => (await import("./env/command.ts")).envCommand,
     ),
     event: createLeafCommand(
       "Fires an event",

@@ -14,6 +14,7 @@ const READ_VERBS = new Set([
 const OTHER_READ_COMMANDS = new Set([
   ...["agent", "debug", "events", "info", "keygen", "members", "monitor", "rtt", "validate"],
   ...["version", "why", "acl translate-rules", "backup verify", "migrate check"],
+  ...["env", "kv layers"],
   ...["catalog datacenters", "catalog nodes", "catalog services"],
   ...["compose config", "compose images", "compose port", "stack config", "stack services"],
   ...["kv export", "kv history", "kv watchers", "notify silences", "service versions"],

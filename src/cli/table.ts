@@ -14,9 +14,14 @@ export function formatColumns(rawRows: readonly (readonly string[])[], gap = 2):
   return rows
     .map((row) =>
       row
-        .map((cell, at) => cell + " ".repeat((widths[at] ?? 0) - [...cell].length + gap))
+        // Padding the last cell would cost the length of the longest one in every row.
+        .map((cell, at) => (at === row.length - 1 ? cell : pad(cell, (widths[at] ?? 0) + gap)))
         .join("")
         .trimEnd(),
     )
     .join("\n");
+}
+
+function pad(cell: string, width: number): string {
+  return cell + " ".repeat(width - [...cell].length);
 }

@@ -13,8 +13,14 @@ export { type KeySelection, KeySnapshot } from "./key-snapshot.ts";
 export { type KeyView, watchKeys } from "./key-view.ts";
 export { type Mirror, type MirrorOptions, mirrorPrefix, watchEntries } from "./mirror.ts";
 export { RETRY_DELAY_MS, waitToRetry } from "./retry.ts";
-export { type Layer, parseLayers, selectLayerKeys } from "./settings/layers.ts";
-export { listSettingValues, type MergedSettings, mergeLayers } from "./settings/merge.ts";
+export { createSettingsError } from "./settings/invalid-settings.ts";
+export { formatLocation, type Layer, parseLayers, selectLayerKeys } from "./settings/layers.ts";
+export {
+  listSettingValues,
+  type MergedSettings,
+  mergeLayers,
+  type SettingValue,
+} from "./settings/merge.ts";
 export type { SettingsDocument, SettingsSchema } from "./settings/schema.ts";
 export {
   mirrorLayers,

@@ -1,7 +1,7 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { LIST_STYLES, type ListStyle } from "../../lib/util/nest-keys.ts";
 import { escapeToSingleLine } from "../escape.ts";
-import type { FlagSet } from "../flags.ts";
+import type { FlagSet, FlagSpec } from "../flags.ts";
 
 export { type ListStyle, toFolderPrefix } from "../../lib/util/nest-keys.ts";
 
@@ -9,6 +9,12 @@ export { type ListStyle, toFolderPrefix } from "../../lib/util/nest-keys.ts";
 export type KeyTree = ReadonlyMap<string, Buffer>;
 
 export const BINARY_TAG = "tag:yaml.org,2002:binary";
+
+export const LAYER_LISTS_FLAG: FlagSpec = {
+  name: "lists",
+  kind: "string",
+  help: "The value of -lists with which the folders were applied.",
+};
 
 /** Returns the value of `-lists`. Throws `BadRequestError` for an unknown one. */
 export function parseListStyle(flags: FlagSet): ListStyle {

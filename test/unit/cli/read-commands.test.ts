@@ -40,6 +40,7 @@ const ARGUMENTS: Record<string, string> = {
   keyring: "-list",
   "kv get": "-recurse web",
   "kv history": "/",
+  "kv layers": "web",
   "network inspect": "web",
   "node inspect": "self",
   "secret inspect": "web",

@@ -1,6 +1,6 @@
 // Reads settings that are one JSON value, as `kv apply -document` stores them.
-import { JsonSyntaxError, parseJsonFile } from "../../../lib/util/encoding/json-parse.ts";
-import { decodeText } from "../../../lib/util/encoding/text-file.ts";
+import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
+import { decodeText, formatLineAndColumn } from "../../../lib/util/encoding/text-file.ts";
 import { FileError } from "../../../lib/util/file-error.ts";
 import type { KvPair } from "../../client/index.ts";
 import { createSettingsError } from "./invalid-settings.ts";
@@ -25,16 +25,19 @@ export function readDocument(
 }
 
 function parseDocument({ key, value }: KvPair): unknown {
+  let text = "";
   try {
-    // Unlike `JSON.parse`, this parser neither rounds an integer nor quotes a secret in its errors.
-    // It returns objects without a prototype, which `structuredClone` turns into plain objects.
-    return structuredClone(parseJsonFile(decodeText(value, "the value")));
+    text = decodeText(value, "the value");
+    // Unlike `JSON.parse`, this parser does not round an integer. It returns objects without a
+    // prototype, which `structuredClone` turns into plain objects.
+    return structuredClone(parseSingleJsonValue(text));
   } catch (error) {
     if (error instanceof FileError) throw createSettingsError(`${key}: ${error.message}`);
-    if (error instanceof JsonSyntaxError)
-      throw createSettingsError(`${key}: not JSON: ${error.message}`);
     if (error instanceof RangeError)
       throw createSettingsError(`${key}: the value nests too deeply`);
-    throw error;
+    if (!(error instanceof JsonSyntaxError)) throw error;
+    // The parser's message quotes a part of the value, which may be a secret.
+    const position = formatLineAndColumn(text, error.offset ?? text.length);
+    throw createSettingsError(`${key}: not JSON: it cannot be parsed at ${position}`);
   }
 }

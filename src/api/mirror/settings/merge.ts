@@ -5,6 +5,9 @@ import { readFolder } from "./folder.ts";
 import { createSettingsError } from "./invalid-settings.ts";
 import { type Layer, listLayerEntries } from "./layers.ts";
 
+/** Each listed value repeats its path, so long paths could multiply the size of a document. */
+const MAX_PATH_LENGTH = 1_024;
+
 type Mapping = Readonly<Record<string, unknown>>;
 
 interface LayerContent {
@@ -20,7 +23,7 @@ export interface MergedSettings {
 }
 
 /** A value that has no members to merge: a scalar, a list or an empty object. */
-interface SettingValue {
+export interface SettingValue {
   readonly path: readonly string[];
   readonly value: unknown;
   readonly layer: Layer;
@@ -54,18 +57,30 @@ function mergeValues(lower: unknown, upper: unknown): unknown {
   return Object.fromEntries(members);
 }
 
-/** Lists the merged values in their order, each with the layer that it comes from. */
-export function listSettingValues(settings: MergedSettings): readonly SettingValue[] {
-  const values: SettingValue[] = [];
-  const visit = (value: unknown, path: readonly string[]): void => {
-    const members = isMapping(value) ? Object.entries(value) : [];
-    for (const [name, member] of members) visit(member, [...path, name]);
-    if (members.length > 0 || (isMapping(value) && path.length === 0)) return;
+/**
+ * Yields the merged values in their order, each with the layer that it comes from. Throws
+ * `KvorumError` with code `config` for a path that is too long.
+ */
+export function* listSettingValues(settings: MergedSettings): Generator<SettingValue> {
+  for (const { path, value } of listLeaves(settings.value, [], 0)) {
     const layer = findOrigin(settings, path);
-    if (layer !== undefined) values.push({ path, value, layer });
-  };
-  visit(settings.value, []);
-  return values;
+    if (layer !== undefined) yield { path, value, layer };
+  }
+}
+
+function* listLeaves(
+  value: unknown,
+  path: readonly string[],
+  pathLength: number,
+): Generator<Omit<SettingValue, "layer">> {
+  if (pathLength > MAX_PATH_LENGTH)
+    throw createSettingsError(`the path of a value has more than ${MAX_PATH_LENGTH} characters`);
+  const members = isMapping(value) ? Object.entries(value) : [];
+  const separatorLength = path.length === 0 ? 0 : 1;
+  for (const [name, member] of members)
+    yield* listLeaves(member, [...path, name], pathLength + separatorLength + name.length);
+  const isEmptyRoot = isMapping(value) && path.length === 0;
+  if (members.length === 0 && !isEmptyRoot) yield { path, value };
 }
 
 /** Returns the highest layer that sets a path, or replaces one of its parents. */

@@ -1,0 +1,67 @@
+import {
+  listSettingValues,
+  type MergedSettings,
+  mirrorLayers,
+  parseLayers,
+} from "../../api/mirror/index.ts";
+import type { JsonValue } from "../../lib/util/json.ts";
+import { formatPath } from "../../lib/util/path-changes.ts";
+import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
+import type { Command } from "../command.ts";
+import { printJson, runWithClient } from "../command-helpers.ts";
+import { escapeToSingleLine } from "../escape.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
+import { formatColumns } from "../table.ts";
+import { formatJson } from "./document-changes.ts";
+import { LAYER_LISTS_FLAG, parseListStyle } from "./tree.ts";
+
+export const kvLayersCommand: Command = {
+  usage: "kv layers [options] LAYER...",
+  help: "Merges documents, or folders that end in /, and shows each value with its layer. Later layers win. With optional: before its name, a layer may be missing:\n\n    $ kvorum kv layers shop/settings shop/production optional:shop/override",
+  api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  flags: [
+    JSON_FORMAT_FLAG,
+    { name: "hide-values", kind: "bool", help: "Shows only the paths and their layers." },
+    LAYER_LISTS_FLAG,
+  ],
+  run: runWithClient("Error", async (client, flags, terminal) => {
+    const layers = parseLayers(flags.rest, parseListStyle(flags));
+    const isJson = wantsJson(flags);
+    const showsValues = !flags.bool("hide-values");
+    await using mirror = await mirrorLayers(client, layers, (merged) => merged, { onError() {} });
+    const settings = mirror.value;
+    if (isJson) printJson(buildReport(settings, showsValues), terminal);
+    else terminal.print(formatTable(settings, showsValues));
+    for (const layer of layers)
+      if (!settings.contents.some((content) => content.layer === layer))
+        terminal.error(`The optional layer ${escapeToSingleLine(layer.name)} does not exist`);
+    return 0;
+  }),
+};
+
+function buildReport(settings: MergedSettings, showsValues: boolean): JsonValue {
+  const values = Array.from(listSettingValues(settings), ({ path, layer, value }) => ({
+    Path: path,
+    Layer: layer.name,
+    ...(showsValues && { Value: toJson(value) }),
+  }));
+  return { ...(showsValues && { Merged: toJson(settings.value) }), Values: values };
+}
+
+function formatTable(settings: MergedSettings, showsValues: boolean): string {
+  const rows = Array.from(listSettingValues(settings), ({ path, layer, value }) => [
+    formatPath(path) || ".",
+    layer.name,
+    ...(showsValues ? [formatJson(toJson(value))] : []),
+  ]);
+  const header = ["Path", "Layer", ...(showsValues ? ["Value"] : [])];
+  return formatColumns([header, ...rows.map((row) => row.map(escapeToSingleLine))]);
+}
+
+/** Replaces each value of a folder that is not UTF-8 by an object with its bytes. */
+function toJson(value: unknown): JsonValue {
+  if (Buffer.isBuffer(value)) return { Base64: value.toString("base64") };
+  if (Array.isArray(value)) return value.map(toJson);
+  if (typeof value !== "object" || value === null) return value as JsonValue;
+  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, toJson(each)]));
+}

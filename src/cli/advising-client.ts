@@ -5,6 +5,7 @@ import {
   type ClientOptions,
   getMissingPermission,
   isAgentAbsent,
+  isHiddenResult,
 } from "../api/client/index.ts";
 import type { Terminal } from "./command.ts";
 import { watchForFreeze } from "./frozen-agent.ts";
@@ -62,6 +63,11 @@ export class AdvisingClient extends Client {
         );
       throw error;
     }
+  }
+
+  /** Gives the advice for a denial that no response's headers show, such as that of a stream. */
+  adviseOnFailure(error: unknown): void {
+    if (this.isAnonymous && isHiddenResult(error)) this.#terminal.advise?.(NO_TOKEN_ADVICE);
   }
 
   get #address(): string {

@@ -114,7 +114,10 @@ export function getIdempotencyOptions(flags: FlagSet): { readonly idempotencyKey
  * Creates an API client from flags, environment variables and the selected context. Throws
  * `KvorumError` if they are invalid. The client reads a token file again before each request.
  */
-export async function createClientFromFlags(flags: FlagSet, terminal: Terminal): Promise<Client> {
+export async function createClientFromFlags(
+  flags: FlagSet,
+  terminal: Terminal,
+): Promise<AdvisingClient> {
   const variables = await applyContext(flags, terminal.env);
   const { tokenFile = "", ...env } = clientOptionsOf(variables);
   const address = flags.string("http-addr", env.address ?? "");

@@ -27,7 +27,10 @@ export async function withApiClient(
     using client = await createClientFromFlags(flags, terminal).catch(
       failAs("Error connecting to Consul agent"),
     );
-    return await task(client);
+    return await task(client).catch((error: unknown) => {
+      client.adviseOnFailure(error);
+      throw error;
+    });
   } catch (error) {
     return reportCommandError(error, errorPrefix, terminal);
   }

@@ -440,7 +440,7 @@ function connectEngine(
       monitor,
       hostname: options.node.name,
       host: new HostMountReader(platform),
-      records: new DiskRecordStore(files, directory, logger),
+      records: new DiskRecordStore(files, directory),
     }),
     pulledImages: new PulledImageStore({ ...deps, directory, findUnused }),
   };

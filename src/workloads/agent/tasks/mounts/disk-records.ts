@@ -1,9 +1,10 @@
 // The file systems that each volume and writable directory had when a task last started on it.
-import type { FileSystem, Logger } from "../../../../lib/platform/index.ts";
+import type { FileSystem } from "../../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../../lib/util/async/coalesce-runs.ts";
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import { parseJson } from "../../../../lib/util/encoding/json-parse.ts";
+import { getErrorMessage, KvorumError } from "../../../../lib/util/errors.ts";
 import {
   booleanSchema,
   finiteNumberSchema,
@@ -54,35 +55,52 @@ const declaredSchema = record<DeclaredMount>({
   adoptedAt: finiteNumberSchema,
 });
 
-/** Keeps the records in a file, so that a check needs no server and outlives a restore. */
+/** The records cannot be read or saved, so another disk would go unnoticed. */
+export class DiskRecordError extends KvorumError {
+  constructor(message: string, cause: unknown) {
+    super("disk", message, { cause });
+  }
+}
+
+/**
+ * Keeps the records in a file, so that a check needs no server and outlives a restore. Each method
+ * rejects with `DiskRecordError` if the file fails, and the next call tries again.
+ */
 export class DiskRecordStore {
   readonly #files: FileSystem;
   readonly #directory: string;
-  readonly #logger: Logger;
   readonly #save = coalesceConcurrentCalls(() => this.#write());
+  /** The records that the file may lack, by key. */
+  readonly #unsaved = new Map<string, DiskRecord>();
   #records: Promise<Map<string, DiskRecord>> | undefined;
-  #isSaved = true;
 
-  constructor(files: FileSystem, directory: string, logger: Logger) {
+  constructor(files: FileSystem, directory: string) {
     this.#files = files;
     this.#directory = directory;
-    this.#logger = logger;
   }
 
-  /** Returns the current records by key. Logs a failure to read them. */
+  /** Returns the current records by key. */
   load(): Promise<ReadonlyMap<string, DiskRecord>> {
     return this.#load();
   }
 
-  /** Stores a record. A failure to save it is logged, and the next call tries again. */
+  /** Resolves once the file has a record. One that is unchanged needs no room on the disk. */
   async put(next: DiskRecord): Promise<void> {
     const records = await this.#load();
-    const isUnchanged = this.#isSaved && deepEqual(records.get(next.key), next);
+    if (!deepEqual(records.get(next.key), next)) this.#unsaved.set(next.key, next);
     records.delete(next.key);
     records.set(next.key, next);
     const [oldest = ""] = records.keys();
-    if (records.size > MAX_RECORDS) records.delete(oldest);
-    if (!isUnchanged) await this.#save();
+    if (records.size > MAX_RECORDS) {
+      records.delete(oldest);
+      this.#unsaved.delete(oldest);
+    }
+    if (this.#unsaved.has(next.key)) await this.#save();
+  }
+
+  /** Saves the records that an earlier `put` has failed to save. */
+  async flush(): Promise<void> {
+    if (this.#unsaved.size > 0) await this.#save();
   }
 
   listDeclaredMounts(): Promise<readonly DeclaredMount[]> {
@@ -92,6 +110,10 @@ export class DiskRecordStore {
   #load(): Promise<Map<string, DiskRecord>> {
     this.#records ??= this.#read("disks.json", recordSchema).then(
       (stored) => new Map(stored.map((one) => [one.key, one])),
+      (error: unknown) => {
+        this.#records = undefined;
+        throw error;
+      },
     );
     return this.#records;
   }
@@ -103,21 +125,27 @@ export class DiskRecordStore {
       return bytes === undefined ? [] : list(schema)(parseJson(String(bytes)), "records");
     } catch (error) {
       crashOnBug(error);
-      this.#logger.warn("Cannot read the records of disks", { path, error });
-      return [];
+      throw new DiskRecordError(
+        `cannot read the record of its disks in ${path} (${getErrorMessage(error)}). Repair that file, or check that all disks are mounted and delete it`,
+        error,
+      );
     }
   }
 
   async #write(): Promise<void> {
     const path = `${this.#directory}/disks.json`;
+    const records = await this.#load();
+    const written = [...this.#unsaved];
     try {
-      const records = await this.#load();
       await this.#files.replace(path, Buffer.from(JSON.stringify([...records.values()])));
-      this.#isSaved = true;
     } catch (error) {
       crashOnBug(error);
-      this.#isSaved = false;
-      this.#logger.warn("Cannot save the records of disks", { path, error });
+      throw new DiskRecordError(
+        `cannot save the record of its disks in ${path} (${getErrorMessage(error)}). Make room there, or repair that file system`,
+        error,
+      );
     }
+    for (const [key, record] of written)
+      if (this.#unsaved.get(key) === record) this.#unsaved.delete(key);
   }
 }

@@ -13,6 +13,9 @@ import { DATA_DISK, DiskHost, MOUNT_KINDS } from "./disk-host.ts";
 const OTHER_DISK = { mounts: { srv: "b" } };
 const UNMOUNTED = /mount its disk at .*\/srv,/;
 const REPLACED = /mount the earlier disk/;
+const RECORDS = "agent/disks.json";
+const UNSAVED = /node h1 cannot save the record of its disks in agent\/disks.json \(no space left/;
+const UNREADABLE = /node h1 cannot read the record of its disks in agent\/disks.json/;
 const NEW_NODE = /last used on another node.*adopt --node h1 data$/;
 
 for (const kind of MOUNT_KINDS)
@@ -40,14 +43,49 @@ for (const kind of MOUNT_KINDS)
       assert.match(await host.start(OTHER_DISK), REPLACED);
     });
 
-    it("blocks nothing on a full disk, and is saved at a later start", async (test) => {
+    it("must be saved before the first start", async (test) => {
       const host = new DiskHost(test, kind);
       host.isFull = true;
-      assert.equal(await host.start(), "");
+      for (const _attempt of [1, 2]) assert.match(await host.start(), UNSAVED);
       host.isFull = false;
-      await host.start();
+      assert.equal(await host.start(), "");
       host.restartAgent();
       assert.match(await host.start(OTHER_DISK), REPLACED);
+    });
+
+    it("blocks no later start on a full disk", async (test) => {
+      const host = new DiskHost(test, kind);
+      await host.start();
+      host.isFull = true;
+      host.restartAgent();
+      assert.equal(await host.start(), "");
+    });
+
+    it("keeps the task waiting while it is unreadable, until it is repaired or deleted", async (test) => {
+      const host = new DiskHost(test, kind);
+      await host.start();
+      const saved = host.files.get(RECORDS) ?? assert.fail();
+      host.files.set(RECORDS, saved.slice(0, 20));
+      host.restartAgent();
+      assert.match(await host.start(OTHER_DISK), UNREADABLE);
+      host.files.set(RECORDS, saved);
+      assert.match(await host.start(OTHER_DISK), REPLACED);
+      host.files.set(RECORDS, "");
+      host.restartAgent();
+      assert.match(await host.start(), UNREADABLE);
+      host.files.delete(RECORDS);
+      assert.equal(await host.start(), "");
+    });
+
+    it("fails a background job until it is saved for a running task", async (test) => {
+      const host = new DiskHost(test, kind);
+      host.isFull = true;
+      await host.assign({ isRunning: true });
+      assert.match(String(host.jobError), /cannot save the record/);
+      host.isFull = false;
+      await host.assign({ isRunning: true });
+      assert.equal(host.jobError, undefined);
+      assert.ok(host.files.has(RECORDS));
     });
 
     it("is written for a task that the previous release has started", async (test) => {

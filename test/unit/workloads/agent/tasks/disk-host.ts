@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { DockerClient } from "../../../../../src/lib/docker-client/index.ts";
 import { hostDisks } from "../../../../../src/lib/platform/fs/host-disks.ts";
-import type { FileSystem, HostDisks, Job, Logger } from "../../../../../src/lib/platform/index.ts";
+import type { FileSystem, HostDisks, Job } from "../../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import {
@@ -73,6 +73,8 @@ export class DiskHost {
   volumeLabels: Labels = { [ENGINE_VOLUME_LABELS.owner]: "service db" };
   row: VolumeRow;
   isFull = false;
+  /** Why the last pass of the checker's background job has failed. */
+  jobError: unknown;
   adoptions: Labels = {};
   readonly #kind: MountKind;
   readonly #scope = new Scope();
@@ -205,19 +207,23 @@ export class DiskHost {
       },
     };
     const run = async (pass: () => unknown): Promise<void> => {
-      await pass();
+      try {
+        await pass();
+        this.jobError = undefined;
+      } catch (error) {
+        this.jobError = error;
+      }
       this.#passes++;
     };
     const job = { run, [Symbol.dispose]: () => undefined } as Job;
     const { clock } = this;
     const engineDirectory = this.#kind === "a Docker volume" ? "srv" : "srv/data/docker";
-    const logger = { warn: () => undefined } as unknown as Logger;
     return new DiskChecker(this.#scope, {
       nodeId: this.#nodeId,
       hostname: "h1",
       clock,
       host: new HostMountReader({ clock, disks, files }),
-      records: new DiskRecordStore(files, "agent", logger),
+      records: new DiskRecordStore(files, "agent"),
       engine: this.engine as unknown as DockerClient,
       monitor: { localDirectory: join(this.root, engineDirectory), addJob: () => job },
       port: {

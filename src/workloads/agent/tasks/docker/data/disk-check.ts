@@ -5,7 +5,7 @@ import { crashOnBug } from "../../../../../lib/util/assert.ts";
 import { deepEqual } from "../../../../../lib/util/deep-equal.ts";
 import type { Scope } from "../../../../../lib/util/scope.ts";
 import { quoteShellWord } from "../../../../../lib/util/shell.ts";
-import { type Explanation, explain, joinExplanations } from "../../../../../model/index.ts";
+import { type Explanation, explain, joinExplanations, quote } from "../../../../../model/index.ts";
 import {
   ENGINE_VOLUME_LABELS,
   findMountAdoption,
@@ -34,7 +34,11 @@ import {
   findDiskChange,
   keepKnownIds,
 } from "../../mounts/disk-changes.ts";
-import type { DiskRecord, DiskRecordStore } from "../../mounts/disk-records.ts";
+import {
+  type DiskRecord,
+  DiskRecordError,
+  type DiskRecordStore,
+} from "../../mounts/disk-records.ts";
 import {
   type Disk,
   type DiskLayout,
@@ -53,6 +57,7 @@ const MIN_PAUSE_MS = 1_000;
 const MAX_PAUSE_MS = 300_000;
 /** The service label that listed the mount points which 0.8.0 recorded. */
 const DECLARED_MOUNTS_LABEL = "kvorum.volumes.mounts";
+const WAIT = { reason: "creating", isWaitingForData: true } as const;
 
 interface DiskCheckOptions
   extends Pick<VolumeInventoryOptions, "engine" | "nodeId" | "port" | "clock"> {
@@ -138,14 +143,24 @@ export class DiskChecker {
       source = `${monitor.localDirectory}/volumes`;
     }
     const path = source === undefined ? undefined : await this.#locate(source);
-    return path && this.#checkVolume(row, path, { task, isOwnVolume });
+    return path && this.#requireRecords(this.#checkVolume(row, path, { task, isOwnVolume }));
   }
 
   /** Like `findMissingData`, for a task's mount that is not a volume of the cluster. */
   async findMissingDirectory(task: TaskRow, mount: Mount): Promise<TaskError | undefined> {
     if (!isDataDirectory(task.serviceLabels, mount)) return undefined;
     const source = normalizeMountPath(mount.Source ?? "");
-    return this.#checkDirectory(source, hasPropagation(mount), task);
+    return this.#requireRecords(this.#checkDirectory(source, hasPropagation(mount), task));
+  }
+
+  /** Makes a task wait while its disks cannot be compared with their record, or not be recorded. */
+  async #requireRecords(check: Promise<TaskError | undefined>): Promise<TaskError | undefined> {
+    try {
+      return await check;
+    } catch (error) {
+      if (!(error instanceof DiskRecordError)) throw error;
+      return new StartDeferredError(quote(`node ${this.#options.hostname} ${error.message}`), WAIT);
+    }
   }
 
   async #checkVolume(
@@ -261,6 +276,8 @@ export class DiskChecker {
       this.#running.delete(id);
     }
     for (const row of this.#unrecorded.values()) await this.findMissingData(row, signal);
+    // A running task cannot wait for its record, so this job reports the failure.
+    await this.#options.records.flush();
   }
 
   /** Returns the disks that 0.8.0 has recorded for a task, without those that were adopted since. */
@@ -292,8 +309,7 @@ export class DiskChecker {
   #createError(text: string, { directory }: HostPath, remedy: Explanation): TaskError {
     const code = directory?.contents === "empty" ? "directory-replaced" : "directory-missing";
     const cause = explain(code, { text, node: this.#options.hostname });
-    const options = { reason: "creating", isWaitingForData: true } as const;
-    return new StartDeferredError(joinExplanations([cause, remedy]), options);
+    return new StartDeferredError(joinExplanations([cause, remedy]), WAIT);
   }
 }
 

@@ -14,5 +14,10 @@ export {
   LinkPeerError,
 } from "./link.ts";
 export { TreePacker } from "./pack.ts";
-export { commitStagedContents, discardStagedContents, stageContents } from "./replace.ts";
+export {
+  commitStagedContents,
+  discardStagedContents,
+  hasStagedContents,
+  stageContents,
+} from "./replace.ts";
 export { digestTree, measureTree, type Tree } from "./tree.ts";

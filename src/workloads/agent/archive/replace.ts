@@ -79,6 +79,11 @@ export function commitStagedContents(tree: Tree, id: string): void {
   syncPath(tree.root);
 }
 
+/** Reports whether a tree has staged contents whose commit has not finished. */
+export function hasStagedContents(tree: Tree, id: string): boolean {
+  return existsSync(getStagingDirectory(tree, id));
+}
+
 /** Removes staged contents. A commit that has begun is finished instead. */
 export function discardStagedContents(tree: Tree): void {
   for (const name of listNames(tree.root).filter((each) => each.startsWith(STAGING_PREFIX))) {

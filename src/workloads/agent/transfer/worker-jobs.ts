@@ -12,6 +12,7 @@ import {
   discardStagedContents,
   ensureDataId,
   hasDataId,
+  hasStagedContents,
   InvalidArchiveError,
   type LinkEndpoint,
   type LinkMessage,
@@ -133,6 +134,12 @@ export class WorkerJobRunner {
       case "stage":
         return this.#stage(job.id, job.keepsSetuid);
       case "commit":
+        // After a reboot, the tree can be the mount point of a disk that is mounted only later.
+        if (!hasStagedContents(tree, job.id) && !hasDataId(tree, job.id))
+          throw new KvorumError(
+            "not-found",
+            "the new files are not in the volume. Mount its disk, or if that is mounted, run kvorum volume cancel and repeat the command",
+          );
         commitStagedContents(tree, job.id);
         if (job.marks === true) markDataId(tree, job.id);
         return [];

@@ -97,6 +97,9 @@ export class VolumeTransferManager {
     const { bytes = row.transfer.bytes, totalBytes } = report ?? {};
     return withExplanations({
       ...{ id, kind, phase, warnings, bytes, totalBytes, volumeId: row.id },
+      // The node repeats a failed commit, so that failure does not end the transfer.
+      ...(phase === "replacing" &&
+        report?.error && { error: report.error, errorCode: report.errorCode }),
       ...(error !== undefined && { error, errorCode }),
       warningCodes: row.transfer.warningCodes,
       name: getVolumeDisplayName(row),

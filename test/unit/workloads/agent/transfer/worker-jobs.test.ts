@@ -146,6 +146,18 @@ describeWithGnuTools("a volume's data ID", { concurrency: true }, () => {
       assert.equal(await identify(target, "unused"), "import");
     });
 
+  it("tells a repeated commit from one on the mount point of a missing disk", async () => {
+    using scratch = new Scratch();
+    const [disk, mountPoint] = [scratch.createTree("disk"), scratch.createTree("mount-point")];
+    const commit = (tree: Tree) => new Job("a", tree, { kind: "commit", id: "import" }).result;
+    await stage(scratch.createTree("source", "touch a"), disk);
+    for (const _attempt of ["first", "repeated"]) {
+      assert.match((await commit(mountPoint))?.error ?? "", /not in the volume. Mount its disk/);
+      assert.deepEqual((await commit(disk))?.warnings, []);
+      assert.deepEqual(readdirSync(disk.root), ["a"]);
+    }
+  });
+
   it("fails no job on a file system without extended attributes", async () => {
     using scratch = new Scratch();
     const source = scratch.createTree("source");

@@ -1,5 +1,6 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { getBindMountLabels } from "./backup/labels.ts";
+import { findDeliveredFiles } from "./deliveries.ts";
 import { expandContainerSpec } from "./expand.ts";
 import type { EngineVolume, NodeRow, ServiceRow, TaskRow, VolumeRow } from "./rows.ts";
 import { isOneOff } from "./run-state.ts";
@@ -54,6 +55,19 @@ export function isDataDirectory(labels: ServiceRow["spec"]["Labels"], mount: Mou
 export function listWritableBinds(spec: TaskSpec): readonly Mount[] {
   const { storage } = getTaskView(spec);
   return storage.flatMap((one) => (one.kind === "writable-bind" ? [one.mount] : []));
+}
+
+/** Lists the read-only bind mounts in which another service may keep its data. */
+export function listReadDirectories({
+  spec,
+  serviceLabels,
+}: Pick<TaskRow, "spec" | "serviceLabels">): readonly string[] {
+  const { main, storage } = getTaskView(spec);
+  return storage.flatMap((one) => {
+    if (one.kind !== "read-only-bind" || isMountExempt(serviceLabels, one.mount)) return [];
+    const path = normalizeMountPath(one.hostPath);
+    return SYSTEM_PATH.test(path) || findDeliveredFiles(main, one.mount) ? [] : path;
+  });
 }
 
 /** Reports whether a task belongs to a Compose project. The tasks of a stack do not. */

@@ -31,6 +31,7 @@ import { findResumedTask } from "../resume.ts";
 import { getSlotKey } from "../service-tasks.ts";
 import { awaitsAdmission, isTaskLive, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { isUpdating } from "../updates/update-status.ts";
+import { followReadDirectories } from "../volumes/read-only-binds.ts";
 import { listEmptyStartWarnings } from "../volumes/volume-deletions.ts";
 import {
   type DataLocation,
@@ -220,6 +221,10 @@ function countReplacedTasks(draft: ServiceDraft): ReadonlyMap<string, number> {
 }
 
 function locateData(draft: ServiceDraft, task: TaskRow): DataLocation {
+  return followReadDirectories(draft, task, locateOwnData(draft, task));
+}
+
+function locateOwnData(draft: ServiceDraft, task: TaskRow): DataLocation {
   const { service, planState, context } = draft;
   const { volumes, nodeLoads } = planState;
   const slot = draft.slot(getSlotKey(task));
@@ -441,14 +446,14 @@ function placeSidecar(
 function placeBound(
   draft: ServiceDraft,
   task: TaskRow,
-  { node: dataNode, warning }: Extract<DataLocation, { readonly kind: "node" }>,
+  { node: dataNode, warning, readDirectory }: Extract<DataLocation, { readonly kind: "node" }>,
   needs: TaskRequirements,
 ): void {
   const host = resolveVolumeNode(dataNode, draft.planState.nodeLoads);
   const excluded = countNodesExcludedByFilter(host === undefined ? [] : [host], needs);
   if (host !== undefined && Object.keys(excluded).length === 0)
     return assign(draft, task, { host, needs, candidates: 1, warning });
-  const volumes = listTaskVolumeNames(draft.service, task);
+  const volumes = readDirectory ? [readDirectory] : listTaskVolumeNames(draft.service, task);
   const binding = addOutage(describeBinding(volumes, dataNode.hostname), host?.node);
   const cause = host?.available === true && explainMissingCapability([host], needs);
   const error = joinExplanations([explainUnschedulable(excluded, binding), cause]);

@@ -30,7 +30,13 @@ import { resolveVolumeNode, usesVolumes } from "./volumes.ts";
 export type DataLocation =
   /** The task has no data yet. It may run on any node whose ID is not in `excluded`. */
   | { readonly kind: "none"; readonly excluded: ReadonlySet<string> }
-  | { readonly kind: "node"; readonly node: VolumeNodeRef; readonly warning?: Explanation }
+  | {
+      readonly kind: "node";
+      readonly node: VolumeNodeRef;
+      readonly warning?: Explanation;
+      /** Set if the task has no data of its own there, and only reads this directory. */
+      readonly readDirectory?: string;
+    }
   | DataObstacle;
 
 interface DataObstacle {

@@ -5,6 +5,7 @@ import {
   BACKUP_LABELS,
   ENGINE_VOLUME_LABELS,
   type Mount,
+  STACK_SERVICE_LABEL,
   type TaskRow,
   type VolumeRow,
 } from "../../../../../src/model/workload/index.ts";
@@ -111,9 +112,16 @@ describe("the guard of a container's data", () => {
     assert.deepEqual(await guard.admitStart(), ["check local", "ask to use data"]);
   });
 
-  it("checks a bind mount only if it is writable", async () => {
+  it("checks a Swarm task's bind mount only if it is writable", async () => {
     assert.deepEqual(await createGuard([BIND]).prepare(), ["check directory"]);
     assert.deepEqual(await createGuard([{ ...BIND, ReadOnly: true }]).prepare(), []);
+  });
+
+  it("checks a Compose task's read-only mount of another service's directory", async () => {
+    const serviceLabels = { [STACK_SERVICE_LABEL]: "backup" };
+    const guard = createGuard([{ ...BIND, ReadOnly: true }], { serviceLabels });
+    assert.deepEqual(await guard.prepare(), ["check directory"]);
+    assert.deepEqual(await guard.admitStart(), ["check directory"]);
   });
 
   it("checks a read-only volume, and leaves its creation to its plugin", async () => {

@@ -11,6 +11,7 @@ import {
   getVolumeLocalName,
   getVolumeSlot,
   isBackupLabel,
+  isComposeTask,
   isEngineManagedVolume,
   isMountExempt,
   isRequiredAfterUse,
@@ -221,9 +222,13 @@ function resolveMount(work: TaskAssignment, given: Mount): ResolvedMount {
   return { mount, localName, row, isPinned: isRequired && (isKept || isAttached || isNamed) };
 }
 
-/** A read-only or exempt bind mount needs no data, even if another service keeps data there. */
+/**
+ * An exempt bind mount needs no data, even if another service keeps data there. A read-only one needs
+ * it only in a Compose project.
+ */
 function isDataMount({ task }: TaskAssignment, mount: Mount): boolean {
-  return mount.Type !== "bind" || !(mount.ReadOnly || isMountExempt(task.serviceLabels, mount));
+  if (mount.Type !== "bind") return true;
+  return !isMountExempt(task.serviceLabels, mount) && (!mount.ReadOnly || isComposeTask(task));
 }
 
 function getLocalName({ task, assigned }: TaskAssignment, { Type, Source = "" }: Mount): string {

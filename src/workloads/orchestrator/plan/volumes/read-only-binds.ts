@@ -1,0 +1,109 @@
+// Runs a Compose task beside the data that it only reads, as a backup job reads a database's
+// directory. On another node, Docker would give it an empty directory. The task owns no record.
+import { explain, joinExplanations, quote } from "../../../../model/index.ts";
+import {
+  getServiceView,
+  getTaskView,
+  hasComposeStorage,
+  isSameMachine,
+  listReadDirectories,
+  listSlotStorage,
+  SERVICE_OPTION_LABELS,
+  type ServiceRow,
+  type TaskRow,
+  type VolumeNodeRef,
+} from "../../../../model/workload/index.ts";
+import type { ServiceDraft } from "../draft.ts";
+import { compilePlacement } from "../placement/constraint.ts";
+import { describeVolumeNodeConflict } from "./volume-objects.ts";
+import type { DataLocation } from "./volume-placement.ts";
+import { countReplicas, resolveVolumeNode, usesVolumes } from "./volumes.ts";
+
+/** The planning of another service does not wake this one. */
+const WRITER_RECHECK_MS = 500;
+
+/** Narrows the location of a task's own data to the node that has the directories which it reads. */
+export function followReadDirectories(
+  draft: ServiceDraft,
+  task: TaskRow,
+  own: DataLocation,
+): DataLocation {
+  if (task.nodeId !== "" || !hasComposeStorage(draft.service)) return own;
+  let location = own;
+  for (const path of listReadDirectories(task))
+    if (location.kind !== "blocked") location = followDirectory(draft, task, path, location);
+  return location;
+}
+
+function followDirectory(
+  draft: ServiceDraft,
+  task: TaskRow,
+  path: string,
+  location: Exclude<DataLocation, { readonly kind: "blocked" }>,
+): DataLocation {
+  const holders = listHolders(draft, task, path);
+  const [first] = holders;
+  if (first === undefined) return awaitWriter(draft, task, path) ?? location;
+  if (location.kind === "none") return { kind: "node", node: first, readDirectory: path };
+  if (holders.some((holder) => isSameMachine(holder, location.node))) return location;
+  const sharing = explain("fix-shared-mount", { label: SERVICE_OPTION_LABELS.sharedMounts });
+  const error = joinExplanations([describeVolumeNodeConflict(location.node, first), sharing]);
+  return { kind: "blocked", error, remedies: [] };
+}
+
+/**
+ * Lists the nodes on which a service keeps data in a directory, those of the task's project first.
+ * A user who excludes such a node with a constraint has chosen another copy.
+ */
+function listHolders(
+  { service, planState }: ServiceDraft,
+  task: TaskRow,
+  path: string,
+): readonly VolumeNodeRef[] {
+  const isEligible = compilePlacement(getTaskView(task.spec).placement);
+  const [own, others]: [VolumeNodeRef[], VolumeNodeRef[]] = [[], []];
+  for (const { spec, binding, data } of planState.volumes.listBoundRows()) {
+    if (spec.HostPath === undefined || binding === undefined || data === "removable") continue;
+    const isOwnProject = spec.Namespace === service.spec.Namespace;
+    // A directory such as /srv has the data of many projects, so only the task's own counts.
+    if (!(isOwnProject ? overlaps(path, spec.HostPath) : isInside(path, spec.HostPath))) continue;
+    const node = resolveVolumeNode(binding, planState.nodeLoads)?.node;
+    if (node === undefined || isEligible(node)) (isOwnProject ? own : others).push(binding);
+  }
+  return [...own, ...others];
+}
+
+/** Makes a task wait while a service of its project is about to choose a node for a directory. */
+function awaitWriter(
+  { service, context }: ServiceDraft,
+  task: TaskRow,
+  path: string,
+): DataLocation | undefined {
+  // Two services that read each other's data must not wait for each other.
+  if (usesVolumes(service, task)) return undefined;
+  for (const [id, other] of context.view.services.entries()) {
+    if (other.spec.Namespace !== service.spec.Namespace || !startsAtOnce(other)) continue;
+    const storage = listSlotStorage(other, { slot: 1, spec: getServiceView(other.spec).taskSpec });
+    if (!storage.some(({ kind, localName }) => kind === "bind" && overlaps(path, localName)))
+      continue;
+    if (context.view.tasksOfService(id).some(({ nodeId }) => nodeId !== "")) continue;
+    const error = quote(`waiting for ${other.spec.Name} to get a node, because it writes ${path}`);
+    return { kind: "blocked", error, remedies: [], until: context.now + WRITER_RECHECK_MS };
+  }
+  return undefined;
+}
+
+/** Reports whether a service needs a node now, and not only after another one has started. */
+function startsAtOnce(service: ServiceRow): boolean {
+  const { options, dependencies, taskSpec, isSuspended } = getServiceView(service.spec);
+  const follows = dependencies.length > 0 || taskSpec.NetworkOwner !== undefined;
+  return options.schedule === undefined && !follows && !isSuspended && countReplicas(service) > 0;
+}
+
+function isInside(path: string, directory: string): boolean {
+  return path === directory || path.startsWith(`${directory}/`);
+}
+
+function overlaps(a: string, b: string): boolean {
+  return isInside(a, b) || isInside(b, a);
+}

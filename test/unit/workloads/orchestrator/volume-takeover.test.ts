@@ -102,12 +102,15 @@ describe("data that a container outside the cluster writes", () => {
     "a bind mount": ["/srv/db", { project: "shop", mounts: [bind("/srv/db")] }, "db"],
   };
   for (const [kind, [localName, options, service]] of Object.entries(CASES)) {
-    it(`is shared with a warning by ${kind} that can run nowhere else`, async () => {
+    it(`is not shared with its predecessor by ${kind} that can run nowhere else`, async () => {
       await using swarm = await VolumeSwarm.create();
       swarm.seed("h2", localName);
       swarm.writers.set("h2", [{ localName, container: "legacy", service }]);
-      assert.equal(await deploy(swarm, { ...options, constraints: ["node.hostname==h2"] }), "h2");
-      assert.match(why(swarm), /warning: it started while container legacy could also write/);
+      assert.equal(await deploy(swarm, { ...options, constraints: ["node.hostname==h2"] }), "");
+      assert.match(swarm.pending(), /container legacy on h2 is still using/);
+      swarm.writers.clear();
+      await swarm.run(500);
+      assert.equal(swarm.hosts("db"), "h2");
     });
 
     it(`is taken from its predecessor by ${kind} only on request`, async () => {

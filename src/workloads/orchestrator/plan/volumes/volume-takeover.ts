@@ -6,7 +6,6 @@ import {
   getTaskView,
   getVolumeLocalName,
   hasLastingAnonymousVolumes,
-  isDockerAnonymousName,
   listSlotStorage,
   listTakeoverNames,
   mayReplaceVolume,
@@ -21,7 +20,6 @@ import {
 } from "../../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { hasTaskEverStarted } from "../liveness.ts";
-import { compilePlacement } from "../placement/constraint.ts";
 import type { ReportedVolume } from "./volume-inventories.ts";
 import type { VolumeContext } from "./volume-objects.ts";
 
@@ -122,7 +120,7 @@ export function findForeignWriter(
   const found = writers
     .filter(({ localName }) => names.includes(localName))
     .filter((writer) => !writer.localName.startsWith("/") || isPredecessor(service, writer))
-    .map((writer) => ({ ...writer, isBlocking: isTakeover(context, task, writer) }));
+    .map((writer) => ({ ...writer, isBlocking: isPredecessor(service, writer) }));
   return found.find(({ isBlocking }) => isBlocking) ?? found[0];
 }
 
@@ -131,21 +129,4 @@ function isPredecessor({ spec }: ServiceRow, { localName, service = "" }: Volume
   if (listTakeoverNames(spec).includes(service)) return true;
   const project = spec.Namespace ?? spec.Labels[STACK_NAMESPACE_LABEL];
   return project !== undefined && !localName.startsWith("/") && service.startsWith(`${project}_`);
-}
-
-/**
- * Reports whether only the search for its data brings a task to the volume of its predecessor. A
- * task that mounts the volume by name and can run nowhere else started in earlier releases, and so
- * it still does.
- */
-function isTakeover(
-  { service, nodeLoads }: VolumeContext,
-  task: TaskRow,
-  writer: VolumeWriter,
-): boolean {
-  if (!isPredecessor(service, writer)) return false;
-  if (isDockerAnonymousName(writer.localName)) return true;
-  const isEligible = compilePlacement(getTaskView(task.spec).placement);
-  const hosts = [...nodeLoads.hosts()];
-  return hosts.filter(({ available, node }) => available && isEligible(node)).length > 1;
 }

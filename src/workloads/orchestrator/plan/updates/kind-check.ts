@@ -61,7 +61,7 @@ interface KindEvidence {
   readonly isNoisy: boolean;
 }
 
-function judgeKind(trial: Trial, text: string, { own, baseline, isNoisy }: KindEvidence): Finding {
+function judgeKind(trial: Trial, name: string, { own, baseline, isNoisy }: KindEvidence): Finding {
   const failures = own.failureAges.filter(
     (age) => age < Math.min(own.successAge, trial.updateAgeMs),
   );
@@ -73,10 +73,15 @@ function judgeKind(trial: Trial, text: string, { own, baseline, isNoisy }: KindE
   // A success of the old revision between two failures rules out an outage that both share.
   const isOnlyNew = baseline.successAge < firstAge && baseline.successAge >= lastAge;
   if (isOnlyNew && !isWarmUp && failures.length >= (isNoisy ? FAILURE_HISTORY : MIN_FAILURES))
-    return explain("request-fails", { text, n: failures.length });
+    return explain("request-fails", { text: hidePath(name), n: failures.length });
   const isDoubtful = isNoisy || (isWarmUp && !trial.hasHealthCheck);
   const hasWaited = !trial.hasTimeLeft || (isDoubtful && trial.oldestMs >= MAX_ANSWER_WAIT_MS);
   return hasWaited ? "unknown" : "failing";
+}
+
+/** Keeps only the method. A visitor's path can hold a secret, and messages go to receivers. */
+function hidePath(name: string): string {
+  return name.replace(/ (?!\/$).*/s, " /…");
 }
 
 function collectOutcomes(

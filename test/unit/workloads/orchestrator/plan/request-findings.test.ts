@@ -28,11 +28,7 @@ describe("a release is rejected while all old replicas serve [slow]", () => {
     ],
     "500 for every page, without visitors": [0, BROKEN, /with status 500/],
     "400 for every page": [4, ({ isNew }) => (isNew ? "client-error" : "succeeded"), /status 400/],
-    "500 for every order": [
-      5,
-      BROKEN_ORDERS,
-      /failed POST \/orders \d+ times in a row|failed \d+% of/,
-    ],
+    "500 for every order": [5, BROKEN_ORDERS, /failed POST \/… \d+ times in a row|failed \d+% of/],
     "500 where the old one has no page": [
       0,
       ({ isNew }) => (isNew ? "failed" : "client-error"),
@@ -46,6 +42,7 @@ describe("a release is rejected while all old replicas serve [slow]", () => {
         await using site = await RoutedSite.deploy(respond, { ...SITE, ...varied, perSecond });
         assert.equal(await site.finish(), "paused", `seed ${seed}: ${site.status.message}`);
         assert.match(site.status.message, cause, `seed ${seed}`);
+        assert.doesNotMatch(site.status.message, /orders/, "a visitor's path can hold a secret");
         assert.deepEqual([site.routedImages, countOld(site)], [["app:1"], 2]);
       }
     });

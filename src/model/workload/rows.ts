@@ -805,7 +805,7 @@ export interface BackupJob {
   readonly replaces?: boolean;
   /** Replaces the current files without a backup of them. */
   readonly skipsSave?: boolean;
-  /** Forbids the backup of another volume that had the same name. */
+  /** Forbids the backup of another volume. With `backupId`, one of the same name is allowed. */
   readonly needsOwnBackup?: boolean;
   /** What the job is waiting for, as a noun phrase for display. */
   readonly waitsFor?: string;

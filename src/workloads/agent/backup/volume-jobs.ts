@@ -185,18 +185,20 @@ export function restoreVolume(
     };
     const all = await lease.watchQuery(repository.list(signal, { onIncomplete }));
     const cluster = { clusterId, recoveryEpoch };
-    // Prefer this cluster's backups for missing data. A forced restore may be a migration.
-    const known = hasData || job.backupId ? all : omitOtherClusters(all, cluster);
+    const known = job.backupId ? all : omitOtherClusters(all, cluster);
     const stored = listDefaultBackups(known, volume);
     const newest = chooseBackup(known, volume, job.backupId);
+    // A newer backup from another cluster may be that of a drill, or the source of a migration.
+    const rival = hasData ? chooseBackup(all, volume, job.backupId) : newest;
+    if (rival !== newest)
+      throw new KvorumError(
+        "conflict",
+        `another cluster or timeline has a newer backup of the volume; choose with --backup: ${describeBackups([newest])} from this one, or ${describeBackups([rival])}`,
+      );
     const { companions = [] } = await lease.renew({ listsCompanions: true });
     const backup = job.backupId ? newest : chooseMatchingBackup(stored, newest, companions);
     const origin = `${backup.node}, ${formatGoJsonTime(backup.time)}`;
-    if (job.needsOwnBackup === true && backup.volumeId !== volume.id)
-      throw new KvorumError(
-        "not-found",
-        `the volume has no backup of its own; to use that of another volume that had its name (${origin}), run: kvorum volume restore --backup ${backup.id.slice(0, 8)} ${formatVolumeReference(volume)}`,
-      );
+    if (job.needsOwnBackup === true) checkIsOwnBackup(backup, grant, origin);
     if (job.allowsEarlierNamespace !== true && isFromOtherNamespace(backup, volume, notBefore))
       throw new KvorumError(
         "conflict",
@@ -245,11 +247,7 @@ export function restoreVolume(
       ...(recovery && { recovery: { ...recovery, dataId: job.id } }),
       ...encodeWarnings([...first, ...warnings]),
     });
-    if (job.backupId !== undefined) {
-      if (backup.volumeId !== volume.id && backup.name !== getVolumeDisplayName(volume))
-        return finish(quote(`This backup is of another volume, ${backup.name} (${origin}).`));
-      return finish();
-    }
+    if (job.backupId !== undefined) return finish();
     if (backup.volumeId !== volume.id)
       return finish(explain("backup-other-volume", { text: origin }));
     const earlier = findPredecessorBackup(stored, volume, notBefore);
@@ -258,6 +256,25 @@ export function restoreVolume(
     if (earlier === undefined) return finish(age);
     return finish(explain("backup-earlier-volume", { text: describeBackups([earlier]) }), age);
   });
+}
+
+/** Throws for another volume's backup, unless it was chosen by its ID and has this volume's name. */
+function checkIsOwnBackup(
+  backup: StoredBackup,
+  { volume, job }: BackupGrant,
+  origin: string,
+): void {
+  if (backup.volumeId === volume.id) return;
+  if (job.backupId === undefined)
+    throw new KvorumError(
+      "not-found",
+      `the volume has no backup of its own; to use that of another volume that had its name (${origin}), run: kvorum volume restore --backup ${backup.id.slice(0, 8)} ${formatVolumeReference(volume)}`,
+    );
+  if (backup.name !== getVolumeDisplayName(volume))
+    throw new KvorumError(
+      "conflict",
+      `the backup is of another volume, ${backup.name} (${origin}); to use it anyway, add --other-volume`,
+    );
 }
 
 /**

@@ -79,6 +79,7 @@ is 1. Interrupting this command does not cancel the restore.
       value: "node",
       help: "Node to restore to, if the volume's own is gone, down or lacks the data",
     },
+    { name: "other-volume", kind: "bool", help: "Allow a --backup of a volume with another name" },
   ],
   async execute(context) {
     const { args, api, flags, terminal } = context;
@@ -87,7 +88,9 @@ is 1. Interrupting this command does not cancel the restore.
     if (flags.has("backup") && args.length !== 1)
       throw new FlagError("--backup needs exactly one volume");
     if (flags.has("backup") && flags.string("backup") === "")
-      terminal.error("Warning: --backup is empty, so the newest backup is restored.");
+      throw new FlagError("--backup is empty; omit it to restore the newest backup");
+    if (flags.bool("other-volume") && !flags.has("backup"))
+      throw new FlagError("--other-volume needs --backup");
     const volumes = flags.bool("missing")
       ? (await readStatuses(api, "")).filter(({ isMissing }) => isMissing)
       : await findVolumes(context).catch(explainDeletedVolume);
@@ -102,6 +105,7 @@ is 1. Interrupting this command does not cancel the restore.
       force: flags.bool("force"),
       "no-save": flags.bool("no-save"),
       own: flags.bool("missing"),
+      "other-volume": flags.bool("other-volume"),
       "earlier-namespace": flags.bool("earlier-namespace"),
     });
     const recoveryCode = await followRecoveries(context, selected);

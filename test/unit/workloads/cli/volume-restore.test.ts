@@ -66,13 +66,16 @@ describe("volume backup", () => {
 });
 
 describe("volume restore --backup", () => {
-  it("warns if the ID is empty", async () => {
-    await using agent = await ScriptedAgent.start([
-      { request: "GET /v1/backup/volumes?volume=v1", answer: "[]" },
-    ]);
-    const { err } = await kvorum(["volume", "restore", "--backup", "", "v1"], { env: agent.env });
-    assert.match(err, /--backup is empty/);
-  });
+  for (const [option, message] of [
+    ["--backup=", /--backup/],
+    ["--other-volume", /--other-volume needs --backup/],
+  ] as const)
+    it(`refuses ${option} without an ID, before any request`, async () => {
+      await using agent = await ScriptedAgent.start([]);
+      const { code, err } = await kvorum(["volume", "restore", option, "v1"], { env: agent.env });
+      assert.notEqual(code, 0);
+      assert.match(err, message);
+    });
 });
 
 describe("backup get", () => {

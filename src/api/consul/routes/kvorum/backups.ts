@@ -126,6 +126,7 @@ export const backupRoutes: readonly Route[] = [
       queryParam("force", "presence", "Replace the volume's current data"),
       queryParam("no-save", "presence", "Replace the current data without a backup of it"),
       queryParam("own", "presence", "Refuse the backup of another volume that had the same name"),
+      queryParam("other-volume", "presence", "Allow `backup` to be of a volume with another name"),
       queryParam("earlier-namespace", "presence", "Allow a backup from an earlier namespace"),
     ],
     responses: JOB,
@@ -136,7 +137,9 @@ export const backupRoutes: readonly Route[] = [
         node: call.query.get("node"),
         replaces: call.query.has("force"),
         skipsSave: call.query.has("no-save"),
-        needsOwnBackup: call.query.has("own"),
+        needsOwnBackup: call.query.has("backup")
+          ? !call.query.has("other-volume")
+          : call.query.has("own"),
         allowsEarlierNamespace: call.query.has("earlier-namespace"),
       }),
   },

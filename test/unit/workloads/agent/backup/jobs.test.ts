@@ -506,14 +506,24 @@ describe("a volume on a new machine", () => {
 });
 
 describe("a restore", () => {
-  it("warns if the chosen backup is of a volume with another name", async () => {
+  it("needs consent if the chosen backup is of a volume with another name", async () => {
     await using fixture = await Fixture.create(STOP);
     await fixture.request("backup");
     const [own = assert.fail()] = fixture.backups;
     fixture.backups.push({ ...own, id: "0001", volumeId: "other", name: "cache" });
     await fixture.replaceMachine();
-    await fixture.request("restore", { backupId: "0001" });
-    assert.match(String(fixture.row.backup?.outcome?.warnings), /of another volume, cache/);
+    const refusal = await fixture.request("restore", { backupId: "0001", needsOwnBackup: true });
+    assert.match(refusal ?? "", /of another volume, cache .* add --other-volume/);
+    assert.equal(await fixture.request("restore", { backupId: "0001" }), undefined);
+  });
+
+  it("accepts the chosen backup of an earlier volume with the same name", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.request("backup");
+    for (const backup of fixture.backups) Object.assign(backup, { volumeId: "earlier" });
+    await fixture.replaceMachine();
+    const request = { backupId: "0000", needsOwnBackup: true };
+    assert.equal(await fixture.request("restore", request), undefined);
   });
 
   it("gives a lost volume its own cluster's backup, although a drill has a newer one", async () => {
@@ -527,8 +537,9 @@ describe("a restore", () => {
     assert.equal(getOutcome().backupId, "0000");
     assert.match(String(getOutcome().warnings), /cluster drill has also .* --backup 0001/);
     fixture.onTransfer = async () => fixture.swarm.counts.clear();
-    await fixture.request("restore", { replaces: true });
-    assert.match(String(getOutcome().warnings), /is from cluster drill, .* --backup 0000/);
+    const refusal = await fixture.request("restore", { replaces: true });
+    assert.match(refusal ?? "", /another cluster .* --backup: 0000 .* from this one, or 0001 /);
+    assert.equal(await fixture.request("restore", { replaces: true, backupId: "0001" }), undefined);
   });
 
   it("neither expires nor replaces a cluster's backups with those of its recovered copy", async () => {

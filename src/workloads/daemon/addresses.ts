@@ -85,6 +85,22 @@ export function followAgentAddress(
   });
 }
 
+/**
+ * Returns the address that the join listener binds. Every client sends a wildcard by default, so that
+ * stands for `bind_addr`, or for another local address that the operator has chosen to advertise.
+ */
+export function chooseListenAddress(
+  { listen, advertise }: Pick<ManagerAddresses, "listen" | "advertise">,
+  bindAddr: string,
+  interfaces: readonly NetInterface[],
+): string {
+  const [host, port] = splitManagerAddress(listen, DEFAULT_MANAGER_PORT);
+  if (!isUnspecified(host) || isUnspecified(bindAddr)) return listen;
+  const [advertised] = splitManagerAddress(advertise, "");
+  const isLocal = interfaces.some(({ address }) => address === advertised);
+  return formatAddress(isLocal ? advertised : bindAddr, port);
+}
+
 const LISTEN_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   EADDRINUSE: "address already in use",
   EADDRNOTAVAIL: "cannot assign requested address",

@@ -42,6 +42,7 @@ import { TrafficRouter } from "../agent/network/proxy/index.ts";
 import type { LocalSwarmStatus, SwarmNodeApi } from "../api/docker/index.ts";
 import { watchClusterEvents } from "../orchestrator/index.ts";
 import {
+  chooseListenAddress,
   followAgentAddress,
   type ManagerAddresses,
   resolveManagerAddresses,
@@ -589,9 +590,11 @@ export class SwarmNode implements AsyncDisposable {
     const { admitted } = this.#admission;
     if (this.#joinListenerAgent === agent || admitted === undefined) return;
     this.#joinListenerAgent = agent;
+    const addresses = this.addresses();
     const listenerOptions = {
       nodeId: admitted.nodeId,
-      ...this.addresses(),
+      ...addresses,
+      listen: chooseListenAddress(addresses, agent.config.bindAddr, this.interfaces()),
       // Without `init` or `swarm join`, the port may belong to a Docker Engine that is restarting.
       retries: this.membership !== undefined,
       secured: () => this.#credentials.areUsedBy(agent),

@@ -54,7 +54,7 @@ export const SWARM_ADDRESS_FLAGS: readonly DockerFlag[] = [
   {
     name: "listen-addr",
     kind: "string",
-    help: "Listen address (format: <ip|interface>[:port]) (default 0.0.0.0:2377)",
+    help: "Listen address (format: <ip|interface>[:port]) (default: the agent's bind_addr, port 2377)",
     value: "node-addr",
   },
 ];

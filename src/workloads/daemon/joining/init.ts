@@ -1,7 +1,12 @@
 import { isJsonObject } from "../../../lib/util/json.ts";
 import { isUuid } from "../../../lib/util/uuid.ts";
 import type { EngineRequest, EngineResponse } from "../../../model/workload/index.ts";
-import { assertCanListen, checkDataPathAddress, resolveManagerAddresses } from "../addresses.ts";
+import {
+  assertCanListen,
+  checkDataPathAddress,
+  chooseListenAddress,
+  resolveManagerAddresses,
+} from "../addresses.ts";
 import { SwarmRequestError } from "../errors.ts";
 import { usesSwarmIssuedCertificate } from "../identity.ts";
 import { EngineRequestBody, logUnknownFields } from "../request-body.ts";
@@ -35,7 +40,7 @@ export async function initSwarm(node: SwarmNode, request: EngineRequest): Promis
     return { status: 200, body: nodeId };
   }
   node.assertNotInSwarm();
-  await assertCanListen(addresses.listen);
+  await assertCanListen(chooseListenAddress(addresses, config.bindAddr, node.interfaces()));
   const secured = usesSwarmIssuedCertificate(node.agent);
   const ca = body.object("Spec")?.["CAConfig"];
   const certificateExpiryNs = isJsonObject(ca) ? ca["NodeCertExpiry"] : undefined;

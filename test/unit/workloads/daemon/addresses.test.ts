@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
+  chooseListenAddress,
   followAgentAddress,
   resolveManagerAddresses,
 } from "../../../../src/workloads/daemon/addresses.ts";
@@ -61,4 +62,24 @@ describe("the stored addresses of a manager that has moved to 10.0.0.55", () => 
     assert.equal(follow("0.0.0.0:1", "203.0.113.1:1"), "0.0.0.0:1 203.0.113.1:1");
     assert.equal(follow("0.0.0.0:1", "192.168.0.5:1"), "0.0.0.0:1 192.168.0.5:1");
   });
+});
+
+describe("the join listener of an agent with the addresses 10.0.0.1 and 192.168.0.1", () => {
+  const interfaces = ["10.0.0.1", "192.168.0.1"].map((address) => ({
+    ...{ name: address, address, family: 4 as const },
+    ...{ prefixLength: 24, loopback: false, defaultRoute: false },
+  }));
+  const cases = [
+    ["bind_addr by default", "10.0.0.1", "0.0.0.0:2377", "10.0.0.1", "10.0.0.1:2377"],
+    ["bind_addr behind NAT", "10.0.0.1", "0.0.0.0:1", "203.0.113.1", "10.0.0.1:1"],
+    ["an IPv6 bind_addr", "fd00::1", "[::]:2377", "[fd00::1]", "[fd00::1]:2377"],
+    ["another address that it advertises", "10.0.0.1", "0.0.0.0:1", "192.168.0.1", "192.168.0.1:1"],
+    ["an explicit address", "10.0.0.1", "192.168.0.1:1", "10.0.0.1", "192.168.0.1:1"],
+    ["all addresses without bind_addr", "0.0.0.0", "0.0.0.0:1", "10.0.0.1", "0.0.0.0:1"],
+  ] as const;
+  for (const [name, bindAddr, listen, advertised, expected] of cases)
+    it(`binds ${name}`, () => {
+      const addresses = { listen, advertise: `${advertised}:2377` };
+      assert.equal(chooseListenAddress(addresses, bindAddr, interfaces), expected);
+    });
 });

@@ -59,6 +59,8 @@ export const COMPOSED_SENTENCES = {
   "leader-silent": "The leader has not reported on the cluster, so problems may be missing",
   "server-lost":
     "It was removed after it failed, and the cluster has {n} of its {wanted} voters. Start it again, or add another server",
+  "server-returning":
+    "It is running, and normally votes again soon. Until then, the cluster has {n} of its {wanted} voters",
   "requests-failing": "Recent requests through {names} failed repeatedly. Last failure: {reason}",
   "request-no-task": "no task was ready",
   "request-unreachable":

@@ -314,16 +314,22 @@ function listServerProblems(
 
 function listLostServers(context: ServerContext): ClusterProblem[] {
   const { voters: wanted, servers } = findServerLoss(context);
-  const reason = explain("server-lost", { n: listVoterIds(context).length, wanted });
+  const counts = { n: listVoterIds(context).length, wanted };
   const replace = explain("fix-add-server", { command: "kvorum swarm join-token manager" });
+  const alive = context.members.servers().filter(({ status }) => status === "alive");
   return servers.map(({ id, name }) => {
-    const removed = context.state.workloads.view().cluster?.removedAgents;
+    const isRemoved = context.state.workloads.view().cluster?.removedAgents?.[id] !== undefined;
+    // A server that returns, or follows a recovery, votes only once it has been stable for a while.
+    if (!isRemoved && alive.some((member) => member.id === id)) {
+      const reason = explain("server-returning", counts);
+      return buildWarning("redundancy-lost", name, reason, suggestLog(name));
+    }
     const command = `kvorum operator raft remove-peer -id=${id}`;
     return buildWarning(
       "redundancy-lost",
       name,
-      reason,
-      removed?.[id] === undefined ? suggestAgentStart(name) : replace,
+      explain("server-lost", counts),
+      isRemoved ? replace : suggestAgentStart(name),
       explain("fix-accept-size", { command }),
     );
   });

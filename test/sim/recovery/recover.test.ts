@@ -29,6 +29,21 @@ describe("kvorum recover [slow]", () => {
         await site.checkRecovered();
       }));
 
+  it("is not followed by advice to start the servers that are running", () =>
+    runSite({}, async (site) => {
+      await damageMajority(site);
+      await site.start(...site.servers);
+      await site.recover(site.servers[2], "done");
+      const texts = new Set<string>();
+      await site.until("all servers vote", async () => {
+        for (const { Message, Remedies = [] } of await site.listProblems(site.servers[2]))
+          texts.add([Message, ...Remedies.map(({ Code }) => Code)].join(" "));
+        return site.isWhole;
+      });
+      assert.doesNotMatch([...texts].join("\n"), /Start it again|fix-start-node/);
+      assert.match([...texts].join("\n"), /It is running/);
+    }));
+
   it("keeps damaged servers out of an epoch that lacks their writes, and can return to them", () =>
     runSite({}, async (site) => {
       const [a, b, c] = site.servers;

@@ -368,7 +368,7 @@ function buildLocalPlacement(
   if (hasLocalImage)
     diagnostics?.warn(
       getKeyLocation(service, "build"),
-      `the image is in no registry, ${effect}; to spread it, upgrade all nodes and run up --force-recreate ${key}`,
+      `the image is in no registry, ${effect}; to spread it, run up --force-recreate ${key}`,
     );
   else if (projectMount !== undefined && nodeCount > 1 && Constraints.length === 0)
     diagnostics?.warn(

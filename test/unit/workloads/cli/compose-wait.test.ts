@@ -4,6 +4,7 @@ import type { NamespaceContents } from "../../../../src/model/workload/index.ts"
 import { getForceUpdate } from "../../../../src/workloads/api/compose/lifecycle.ts";
 import {
   excuseDependents,
+  hasReachedGoal,
   hasServiceFailed,
   listServiceStates,
   printObstacles,
@@ -67,6 +68,25 @@ it("compose up does not fail on a schedule's earlier run that exited with an err
   const contents = { services, tasks: [task] } as unknown as NamespaceContents;
   const [state = assert.fail()] = listServiceStates(contents, ["report"], contents);
   assert.deepEqual([state.state, hasServiceFailed(state, [state], "ready")], ["failed", false]);
+});
+
+it("compose up --wait waits for a scheduled job's run only if it has started that run", () => {
+  const toContents = (ForceUpdate: number, iteration: number, state: string) => {
+    const Labels = { "kvorum.schedule": "@daily" };
+    const Mode = { ReplicatedJob: {} };
+    const spec = { Name: "nightly", Labels, Mode, TaskTemplate: { ForceUpdate } };
+    const status = { state, error: "", containerId: "c", pid: 1 };
+    const tasks = [{ id: "t", serviceId: "j", slot: 1, jobIteration: iteration, status }];
+    const services = [{ id: "j", spec, job: { iteration } }];
+    return { services, tasks } as unknown as NamespaceContents;
+  };
+  const returns = (now: NamespaceContents): boolean =>
+    listServiceStates(now, ["nightly"], toContents(0, 1, "failed")).every((state) =>
+      hasReachedGoal(state, "ready"),
+    );
+  assert.equal(returns(toContents(1, 2, "running")), false);
+  assert.equal(returns(toContents(1, 2, "complete")), true);
+  assert.equal(returns(toContents(0, 2, "running")), true);
 });
 
 it("compose up --wait says once why a service is blocked", () => {

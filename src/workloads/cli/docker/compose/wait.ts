@@ -56,6 +56,8 @@ export interface ServiceState extends ServiceProgress {
   readonly row: ServiceRow;
   /** Set if the job's current run had already failed before the command. */
   readonly hasFailedBefore?: boolean;
+  /** Set if the command has started a run of the job, whatever its schedule. */
+  readonly hasForcedRun?: boolean;
 }
 
 /** Reads a project whose change the cluster has accepted, and retries during an outage. */
@@ -101,7 +103,12 @@ export function listServiceStates(
       const old = before.services.find(({ id }) => id === row.id);
       const isSameRun = old?.job !== undefined && old.job.iteration === row.job?.iteration;
       const hasFailedBefore = isSameRun && getServiceProgress(old, before.tasks).state === "failed";
-      return { row, ...progress, hasFailedBefore, ...(isHistory && { lastExit: undefined }) };
+      const hasForcedRun =
+        old?.job !== undefined &&
+        !isSameRun &&
+        row.spec.TaskTemplate.ForceUpdate > old.spec.TaskTemplate.ForceUpdate;
+      const run = { hasFailedBefore, hasForcedRun };
+      return { row, ...progress, ...run, ...(isHistory && { lastExit: undefined }) };
     });
 }
 
@@ -346,8 +353,12 @@ function isRolledBack({ id, updateStatus }: ServiceRow, before: NamespaceContent
   );
 }
 
-function hasReachedGoal({ row, state }: ServiceState, goal: WaitOptions["goal"]): boolean {
-  if (getServiceOptions(row.spec.Labels).schedule !== undefined) return true;
+/** A scheduled job is deployed at once. Only a run that the command has started is awaited. */
+export function hasReachedGoal(
+  { row, state, hasForcedRun }: ServiceState,
+  goal: WaitOptions["goal"],
+): boolean {
+  if (getServiceOptions(row.spec.Labels).schedule !== undefined && !hasForcedRun) return true;
   return (
     state === "ready" ||
     state === "completed" ||

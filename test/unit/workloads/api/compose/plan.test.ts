@@ -285,6 +285,7 @@ describe("planComposeUp", () => {
       plan.warnings.map(({ line }) => line),
       [4, 5],
     );
+    assert.match(getWarnings(plan), /to spread it, run up --force-recreate app/);
   });
 });
 

@@ -22,6 +22,9 @@ import { cell, formatLabeledList, joinParagraphs, table, toAnchor } from "./mark
 /** The reference of settings says this once, for all lists and maps. */
 const REPEATABLE = " Can be specified multiple times.";
 
+/** The commands with many options that all mean what they do in Docker. The page only names those. */
+const DOCKER_OPTION_COMMANDS = ["network create", "service create", "service update"];
+
 /** A top-level command, with its subcommands at every depth. */
 interface Family {
   readonly root: CommandPage;
@@ -37,7 +40,8 @@ interface OptionSet {
 
 /** Generates the Markdown command reference from the help text. */
 export async function cliPage(): Promise<string> {
-  const { pages, missing } = await commandPages();
+  const { pages: all, missing } = await commandPages();
+  const pages = all.map(nameDockerOptions);
   const roots = pages.filter(({ name }) => !name.includes(" "));
   const families = roots.map((root) => findFamily(root, pages));
   const optionsByFamily = families.map(({ root, subcommands }) =>
@@ -63,6 +67,13 @@ export async function cliPage(): Promise<string> {
     formatDefinitions(common.options),
     ...families.flatMap((family) => formatFamily(family, common, index)),
   ]);
+}
+
+function nameDockerOptions(page: CommandPage): CommandPage {
+  if (!DOCKER_OPTION_COMMANDS.includes(page.name)) return page;
+  const names = page.options.map(({ names }) => `\`${names.at(-1)}\``);
+  const list = formatLabeledList("These options are Docker's, and `--help` describes them", names);
+  return { ...page, help: `${page.help}\n\n${list}`, options: [] };
 }
 
 function findFamily(root: CommandPage, pages: readonly CommandPage[]): Family {

@@ -1,6 +1,7 @@
 // Generates the Markdown pages of the HTTP reference.
 import assert from "node:assert/strict";
 import type { Route } from "../../../src/api/consul/route.ts";
+import { appendToGroup } from "../../../src/lib/util/collections/maps.ts";
 import { mapValues } from "../../../src/lib/util/objects.ts";
 import { type Definition, DefinitionIndex, findShared, formatDefinitions } from "../definitions.ts";
 import { joinParagraphs, toAnchor } from "../markdown.ts";
@@ -33,6 +34,16 @@ import {
 
 /** A parameter or status is described once if this many routes of a page or area have it. */
 const MIN_SHARING_ROUTES = 3;
+
+/** The paths of the routes that `other.md` only lists. An agent's OpenAPI document has the details. */
+const LISTED_PATHS = [
+  // Programs rarely call these, because each has a command or a page in the UI.
+  /^\/v1\/(backups?|engine|internal|kubernetes|notify|operator|usage|volumes?|workload)(\/|$)/,
+  /^\/(debug|v1\/coordinate)\//,
+  // These exist only for Consul's clients: the service mesh, and the legacy ACL API.
+  /^\/v1\/(agent\/connect|config|connect|discovery-chain)(\/|$)/,
+  /^\/v1\/acl\/(create|update|destroy|info|clone|list|rules)(\/|$)/,
+];
 
 /** Returns the generated part of a page: a list of its routes, their details and their objects. */
 export function formatPage(page: Page, reference: Reference, recordings: Recordings): string {
@@ -74,9 +85,7 @@ function formatBriefPage(
   operations: readonly Operation[],
   { requests }: Reference,
 ): string {
-  const routes = operations.map(
-    ({ route }) => `- \`${formatRouteName(route)}\`: ${route.description}`,
-  );
+  const routes = formatRouteList(operations.map(({ route }) => route));
   const objects = Object.entries({ ...page.requests, ...page.responses }).flatMap(
     ([name, object]) => {
       const fields =
@@ -84,7 +93,7 @@ function formatBriefPage(
       return [`### ${name}`, `${object.description}. Fields: ${formatNames(fields)}.`];
     },
   );
-  return joinParagraphs(["## Routes", routes.join("\n"), "## Objects", ...objects]);
+  return joinParagraphs(["## Routes", routes, "## Objects", ...objects]);
 }
 
 /** Returns the generated part of `other.md`, which groups the routes by their first segment. */
@@ -93,7 +102,9 @@ export function formatOtherRoutes({ otherRoutes }: Reference): string {
   const index = new DefinitionIndex();
   const sections = areas.flatMap((area) => {
     const routes = otherRoutes.filter((route) => getArea(route) === area);
-    return formatArea(area, routes, index);
+    const listed = routes.filter(({ path }) => LISTED_PATHS.some((pattern) => pattern.test(path)));
+    const detailed = routes.filter((route) => !listed.includes(route));
+    return [`## ${area}`, formatRouteList(listed), ...formatArea(area, detailed, index)];
   });
   return joinParagraphs([areas.map(formatLink).join(",\n"), ...sections]);
 }
@@ -154,7 +165,8 @@ function formatExample(example: Example, response: string | undefined): readonly
     response !== undefined,
     `"${example.title}" has no response; run UPDATE=1 npm run test:e2e -- http-reference`,
   );
-  const output = /^[[{]/.test(response) ? formatJson(JSON.parse(response)) : response;
+  const body = /^[[{]/.test(response) ? formatJson(JSON.parse(response)) : response;
+  const output = example.omitsResponse ? "…" : body;
   const status = example.status === undefined ? "" : ` (status ${example.status})`;
   const lines = ["```console", `$ ${formatCommand(example)}`, output, "```"];
   return [`${example.title}${status}:`, lines.filter(Boolean).join("\n")];
@@ -191,7 +203,16 @@ function formatArea(
     describe(first, index),
     others.length === 0 ? "" : `The same applies to ${formatNames(others.map(formatRouteName))}.`,
   ]);
-  return [`## ${area}`, ...formatShared(shared), ...entries];
+  return [...formatShared(shared), ...entries];
+}
+
+/** Lists routes by their purpose alone. Those with the same description share one line. */
+function formatRouteList(routes: readonly Route[]): string {
+  const namesByDescription = new Map<string, string[]>();
+  for (const route of routes)
+    appendToGroup(namesByDescription, route.description, formatRouteName(route));
+  const lines = [...namesByDescription].map(([text, names]) => `- ${formatNames(names)}: ${text}`);
+  return lines.join("\n");
 }
 
 function formatShared(shared: readonly Definition[]): readonly string[] {

@@ -41,6 +41,8 @@ export interface Example {
   readonly body?: string | object;
   /** Defaults to 200. */
   readonly status?: number;
+  /** Set if another example shows the same objects. The response is still recorded and compared. */
+  readonly omitsResponse?: boolean;
 }
 
 /** Describes the fields of a decoder, which itself supplies their names and types. */

@@ -69,6 +69,7 @@ export const CATALOG_PAGE: Page = {
       examples: [
         {
           title: "Find a node by its address",
+          omitsResponse: true,
           request: "GET /v1/catalog/nodes?filter=Address==%2210.0.0.5%22",
         },
       ],
@@ -87,6 +88,7 @@ export const CATALOG_PAGE: Page = {
       examples: [
         {
           title: "See whether an instance has port 80",
+          omitsResponse: true,
           request: "GET /v1/catalog/node-services/db-host?filter=Port==80",
         },
       ],

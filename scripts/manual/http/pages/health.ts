@@ -41,7 +41,9 @@ export const HEALTH_PAGE: Page = {
       ...CHECK_LIST,
       details:
         "This omits the checks of nodes, so an instance on a failed machine can still appear to pass.",
-      examples: [{ title: "List those of `db`", request: "GET /v1/health/checks/db" }],
+      examples: [
+        { title: "List those of `db`", omitsResponse: true, request: "GET /v1/health/checks/db" },
+      ],
     },
     "GET /v1/health/node/*node": {
       ...CHECK_LIST,

@@ -45,7 +45,11 @@ export const KEYS_PAGE: Page = {
           body: "green",
         },
         { title: "Read only the value", request: "GET /v1/kv/app/color?raw" },
-        { title: "Read all entries under a prefix", request: "GET /v1/kv/app/db/?recurse" },
+        {
+          title: "Read all entries under a prefix",
+          omitsResponse: true,
+          request: "GET /v1/kv/app/db/?recurse",
+        },
         { title: "List one level, like a directory", request: "GET /v1/kv/app/?keys&separator=/" },
       ],
     },

@@ -120,7 +120,9 @@ export const SERVICES_PAGE: Page = {
       permission: "`service:read`",
       bodies: { 200: json(ref("AgentService")) },
       headers: ["X-Consul-ContentHash"],
-      examples: [{ title: "Read `web-1`", request: "GET /v1/agent/service/web-1" }],
+      examples: [
+        { title: "Read `web-1`", omitsResponse: true, request: "GET /v1/agent/service/web-1" },
+      ],
     },
     "GET /v1/agent/health/service/id/*id": {
       ...describeHealthRoute(ref("AgentServiceHealth")),

@@ -39,16 +39,32 @@ export const SESSIONS_PAGE: Page = {
     "GET /v1/session/info/*session": {
       ...READ,
       examples: [
-        { title: "See whether the session still exists", request: "GET /v1/session/info/$SESSION" },
+        {
+          title: "See whether the session still exists",
+          omitsResponse: true,
+          request: "GET /v1/session/info/$SESSION",
+        },
       ],
     },
     "GET /v1/session/node/*node": {
       ...READ,
-      examples: [{ title: "List those of `node-1`", request: "GET /v1/session/node/node-1" }],
+      examples: [
+        {
+          title: "List those of `node-1`",
+          omitsResponse: true,
+          request: "GET /v1/session/node/node-1",
+        },
+      ],
     },
     "GET /v1/session/list": {
       ...READ,
-      examples: [{ title: "List those of the local datacenter", request: "GET /v1/session/list" }],
+      examples: [
+        {
+          title: "List those of the local datacenter",
+          omitsResponse: true,
+          request: "GET /v1/session/list",
+        },
+      ],
     },
     "PUT /v1/session/destroy/*session": {
       details: "This starts the lock delay of each key that it still holds.",

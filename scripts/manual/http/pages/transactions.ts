@@ -118,6 +118,7 @@ export const TRANSACTIONS_PAGE: Page = {
         },
         {
           title: "Register a node, an instance and a check",
+          omitsResponse: true,
           request: "PUT /v1/txn",
           body: [
             { Node: { Verb: "set", Node: { Node: "db-host", Address: "10.0.0.5" } } },
@@ -136,6 +137,7 @@ export const TRANSACTIONS_PAGE: Page = {
       examples: [
         {
           title: "Write a key for ten minutes",
+          omitsResponse: true,
           request: "PUT /v1/expiry/txn",
           body: [{ KV: { Verb: "set", Key: "banner", Value: "SGk=", ExpiresAfter: "10m" } }],
         },

@@ -3,6 +3,7 @@
 import { getOwnEntry } from "../lib/util/objects.ts";
 import type { CommandSyntax } from "./arguments.ts";
 import type { FlagValue, ParsedFlags } from "./flags.ts";
+import { describeUnconfirmedRoot } from "./keys/whole-store.ts";
 import { OPTION_RULES } from "./option-rules.ts";
 
 /** The last words of the commands that only read. The rules apply to every other command. */
@@ -57,7 +58,11 @@ export function describeIgnoredInput(
   for (const [name, value] of parsed.values)
     if (hasEmptyValue(value) && !OPTIONS_WITH_EMPTY_VALUE.has(name))
       return `The option ${dashes}${name} is empty. Give it a value, or omit it`;
-  return describeEmptyArgument(syntax, parsed) ?? describeIneffectiveOption(syntax, parsed, dashes);
+  return (
+    describeEmptyArgument(syntax, parsed) ??
+    describeUnconfirmedRoot(syntax, parsed) ??
+    describeIneffectiveOption(syntax, parsed, dashes)
+  );
 }
 
 function hasEmptyValue(value: FlagValue): boolean {
@@ -72,7 +77,7 @@ function describeEmptyArgument(
   const position = rest.slice(0, programIndex).indexOf("");
   const placeholder = placeholders[Math.min(position, placeholders.length - 1)];
   if (placeholder === undefined || DATA_PLACEHOLDER.test(placeholder)) return undefined;
-  const advice = placeholder.includes("PREFIX") ? ". For all keys, use /" : "";
+  const advice = placeholder.includes("PREFIX") ? ". For all keys, use -all /" : "";
   return `The argument ${placeholder.replace(/[[\]]| ?\.\.\./g, "")} is empty${advice}`;
 }
 

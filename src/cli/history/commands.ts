@@ -14,6 +14,7 @@ import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
 import { explainEmptyPrefix } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
+import { ALL_KEYS_FLAG } from "../keys/whole-store.ts";
 import { formatColumns } from "../table.ts";
 import { formatKeyCount, isPrefix, previewValue, withHistory } from "./common.ts";
 
@@ -110,6 +111,7 @@ export const kvRetainCommand: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     JSON_FORMAT_FLAG,
+    ALL_KEYS_FLAG,
     { name: "max-age", kind: "string", help: "How long to keep a change. Defaults to 168h." },
     { name: "max-size", kind: "string", help: "Maximum size of the history. Defaults to 64MiB." },
     { name: "off", kind: "bool", help: "Turns durable history off, and deletes it." },
@@ -162,7 +164,10 @@ export const kvPurgeHistoryCommand: Command = {
   usage: "kv purge-history [options] KEY_OR_PREFIX",
   help: "Deletes the earlier versions of a key. A name that ends in / is a prefix. Current values stay, so overwrite or delete a leaked secret first.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  flags: [{ name: "recurse", kind: "bool", help: "Purges all keys with this prefix." }],
+  flags: [
+    ALL_KEYS_FLAG,
+    { name: "recurse", kind: "bool", help: "Purges all keys with this prefix." },
+  ],
   run: (flags, terminal) =>
     withHistory(flags, terminal, async (history, key) => {
       const recurse = isPrefix(key, flags);

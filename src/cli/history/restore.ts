@@ -7,6 +7,7 @@ import { KEY_FILE_FLAG, withSnapshotFile } from "../consul/snapshot-file.ts";
 import { readSnapshotEntries } from "../consul/snapshot-records.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import { PLAN_FLAGS, runPlan } from "../keys/run-plan.ts";
+import { ALL_KEYS_FLAG } from "../keys/whole-store.ts";
 import { formatKeyCount, isPrefix, withHistory } from "./common.ts";
 import { SavedPlan } from "./saved-plan.ts";
 
@@ -22,6 +23,7 @@ export const kvRestoreCommand: Command = {
     },
     { name: "at", kind: "string", help: "An index, an RFC 3339 time, or an age such as 10m." },
     ...PLAN_FLAGS,
+    ALL_KEYS_FLAG,
     KEY_FILE_FLAG,
     { name: "recurse", kind: "bool", help: "Restores all keys with this prefix." },
     { name: "snapshot", kind: "string", help: "A snapshot file of Kvorum or Consul." },

@@ -13,6 +13,7 @@ import { failCommand } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import { PLAN_FLAGS, runPlan } from "../keys/run-plan.ts";
 import { toFolderPrefix } from "../keys/tree.ts";
+import { ALL_KEYS_FLAG } from "../keys/whole-store.ts";
 import { formatChangeList } from "./change-list.ts";
 import { withHistory } from "./common.ts";
 import { SavedPlan } from "./saved-plan.ts";
@@ -35,6 +36,7 @@ export const kvUndoCommand: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     ...PLAN_FLAGS,
+    ALL_KEYS_FLAG,
     {
       name: "change",
       kind: "string",

@@ -22,12 +22,15 @@ import { parseKeyTree, type TreeOptions } from "./parse-tree.ts";
 import { PLAN_FLAGS, runPlan, shouldHideValues } from "./run-plan.ts";
 import type { SourceOptions } from "./source-file.ts";
 import { type KeyTree, parseListStyle, toFolderPrefix, validateTreeKey } from "./tree.ts";
+import { ALL_KEYS_FLAG } from "./whole-store.ts";
 
 /** The keys of a source, and what it says about the keys that it lacks. */
 interface Source {
   readonly entries: KeyTree;
   /** The start of the names of each list's items. Items that the source lacks are always deleted. */
   readonly itemPrefixes?: ReadonlySet<string>;
+  /** The names of those lists. A list replaces the empty value that its bare name has left. */
+  readonly listPaths?: ReadonlySet<string>;
   /** The files and folders that were skipped. Their keys are never deleted. */
   readonly skipped?: readonly string[];
 }
@@ -39,6 +42,7 @@ export const kvApplyCommand: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     ...PLAN_FLAGS,
+    ALL_KEYS_FLAG,
     {
       name: "check",
       kind: "bool",
@@ -92,9 +96,11 @@ export const kvApplyCommand: Command = {
     const fullPlan = await history.planApply(prefix || "/", tree, { prune: !isDocument });
     const getPath = ({ key }: RestoreChange): string => key.slice(prefix.length);
     const differences = fullPlan.changes.filter((change) => !isSkipped(getPath(change), content));
+    const isPartOfList = (change: RestoreChange): boolean =>
+      isListItem(getPath(change), content) ||
+      (change.current?.value.length === 0 && content.listPaths?.has(getPath(change)) === true);
     const changes = differences.filter(
-      (change) =>
-        change.action !== "delete" || flags.bool("prune") || isListItem(getPath(change), content),
+      (change) => change.action !== "delete" || flags.bool("prune") || isPartOfList(change),
     );
     const plan = { ...fullPlan, changes };
     if (isIncomplete && changes.some(({ action }) => action === "delete"))
@@ -215,15 +221,20 @@ async function readDocument(source: string, { flags, terminal }: CommandContext)
 /** Reads the keys of a source, and warns of each file or folder that gives no key. */
 async function readTree(source: string, { flags, terminal }: CommandContext): Promise<Source> {
   const itemPrefixes = new Set<string>();
+  const listPaths = new Set<string>();
   const options: TreeOptions = {
     ...createSourceOptions({ flags, terminal }),
     lists: parseListStyle(flags),
     emptyMapping: flags.has("empty-mapping") ? flags.string("empty-mapping") : undefined,
-    onList: (itemPrefix) => itemPrefixes.add(itemPrefix),
+    onList(path, itemPrefix) {
+      listPaths.add(path);
+      itemPrefixes.add(itemPrefix);
+    },
   };
   const parse = (text: string, file: string): Source => ({
     entries: parseKeyTree(text, file, options),
     itemPrefixes,
+    listPaths,
   });
   if (source === "-") return parse(await readStdinText(terminal), "standard input");
   const path = resolveSourcePath(source, { flags, terminal });

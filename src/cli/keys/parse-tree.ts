@@ -8,8 +8,8 @@ export interface TreeOptions extends SourceOptions {
   readonly lists?: ListStyle;
   /** The value that an empty mapping gets. Without it, an empty mapping is an error. */
   readonly emptyMapping?: string | undefined;
-  /** Receives the start of the names of each list's items, if they are separate keys. */
-  readonly onList?: (itemPrefix: string) => void;
+  /** Receives each list's name and the start of its items' names, if they are separate keys. */
+  readonly onList?: (path: string, itemPrefix: string) => void;
 }
 
 /**
@@ -46,12 +46,15 @@ class TreeParser {
     const { lists = "json", onList } = this.#options;
     const path = parent + name;
     const folder = name.endsWith("/") ? path : `${path}/`;
+    // Removing the last item of a list leaves its bare name.
+    const isBare = isScalar(node) && node.type === Scalar.PLAIN && !node.value;
+    if (lists !== "json" && (isSeq(node) || isBare))
+      onList?.(path, lists === "numbered" ? folder : `${path}[`);
     if (isMap(node)) {
       const members = this.#source.readMembers(node);
       if (members.size === 0) this.#addEmptyMapping(path, node);
       for (const [childName, child] of members) this.#addNode(childName, child, folder);
     } else if (isSeq(node) && lists !== "json") {
-      onList?.(lists === "numbered" ? folder : `${path}[`);
       for (const [at, item] of node.items.entries())
         this.#addNode(
           lists === "numbered" ? folder + at : `${path}[${at}]`,

@@ -150,7 +150,10 @@ it("bulk deletes keep the hold until the upgrade is final", OPTIONS, async (t) =
   await restart(cluster, server, PROGRAM);
   const refusal = /would make the upgrade irreversible/;
 
-  assert.match((await tryCli(PROGRAM, server, "kv", "delete", "-recurse", "/")).stderr, refusal);
+  assert.match(
+    (await tryCli(PROGRAM, server, "kv", "delete", "-recurse", "-all", "/")).stderr,
+    refusal,
+  );
   const body = JSON.stringify([{ KV: { Verb: "delete-tree", Key: "kvorum/" } }]);
   const response = await fetch(`http://${server.address}:8500/v1/txn`, { method: "PUT", body });
   assert.match(await response.text(), refusal);
@@ -163,7 +166,7 @@ it("bulk deletes keep the hold until the upgrade is final", OPTIONS, async (t) =
 
   await cli(PROGRAM, server, ...FINALIZE);
   await cli(PROGRAM, server, ...HOLD);
-  await cli(PROGRAM, server, "kv", "delete", "-recurse", "/");
+  await cli(PROGRAM, server, "kv", "delete", "-recurse", "-all", "/");
 });
 
 it("finalize-upgrade refuses while a recovery has left an old server out", OPTIONS, async (t) => {

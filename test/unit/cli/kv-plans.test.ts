@@ -321,6 +321,23 @@ describe("kv apply, import, restore and undo [slow]", () => {
     }
   });
 
+  it("empties a list whose name is left without items, and fills it again", async () => {
+    for (const [lists, item] of [
+      ["numbered", "/0"],
+      ["brackets", "[0]"],
+    ]) {
+      const folder = `bare-${lists}/`;
+      const line = `-lists=${lists} ${folder} -`;
+      await print(`apply -yes ${line}`, "s: [{url: a}, {url: b}]\nquoted: [1]");
+      await print(`apply -yes ${line}`, "s:\n  # - url: a\nquoted: ''");
+      const quoted = `${folder}quoted:\n${folder}quoted${item}:1\n`;
+      assert.equal(await print(`get -recurse ${folder}`), `${quoted}${folder}s:\n`);
+      await print(`apply -check ${line}`, "s:");
+      await print(`apply -yes ${line}`, "s: [c]");
+      assert.equal(await print(`get -recurse ${folder}`), `${quoted}${folder}s${item}:c\n`);
+    }
+  });
+
   it("does not prune the key of a file that it skips", async () => {
     const folder = join(home, "dotted");
     mkdirSync(join(folder, ".ssh"), { recursive: true });

@@ -181,6 +181,28 @@ describe("a command that writes [slow]", () => {
     }
   });
 
+  it("takes the prefix of all keys only together with -all", async () => {
+    const tested: string[] = [];
+    for (const name of WRITERS.keys()) {
+      const [placeholder] = parseUsage((await load(name)).usage).placeholders;
+      if (!placeholder?.includes("PREFIX")) continue;
+      tested.push(name);
+      for (const { args, input } of listSamples(name)) {
+        if (!args.includes("app/")) continue;
+        const rename = (prefix: string) => args.map((word) => (word === "app/" ? prefix : word));
+        for (const root of ["/", "//"]) await assertRefused(name, rename(root), /add -all/);
+        await assertRefused(name, ["-all=false", ...rename("/")], /add -all/);
+        await assertRefused(name, ["-all", ...args], /needs the prefix \//);
+        const confirmed = await run([...name.split(" "), "-all", ...rename("/")], input);
+        assert.notDeepEqual(confirmed.writes, [], `${name}: ${confirmed.err}`);
+      }
+    }
+    assert.ok(tested.includes("kv delete") && tested.includes("kv apply"));
+    await assertRefused("kv import", ["-prefix=/", "[]"], /names no folder/);
+    for (const line of ["undo -list /", "undo -change=1 /", "restore -dry-run -at=1 /"])
+      assert.notDeepEqual((await run(["kv", ...line.split(" ")])).requests, [], line);
+  });
+
   it("refuses an empty name in an option", async () => {
     const naming = /(^|-)(name|id|node|service|tag|prefix|session|backup|snapshot|to|from|dir)$/;
     for (const name of WRITERS.keys())

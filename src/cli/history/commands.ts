@@ -1,12 +1,6 @@
-import {
-  HistoryClient,
-  type KeyVersion,
-  type RetentionRule,
-  StatusError,
-} from "../../api/client/index.ts";
+import { HistoryClient, type RetentionRule, StatusError } from "../../api/client/index.ts";
 import { formatMebibytes, parseByteSize } from "../../lib/util/byte-size.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { JsonValue } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { printJson, printResult, withApiClient } from "../command-helpers.ts";
@@ -16,15 +10,18 @@ import { explainEmptyPrefix } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { ALL_KEYS_FLAG } from "../keys/whole-store.ts";
 import { formatColumns } from "../table.ts";
-import { formatKeyCount, isPrefix, previewValue, withHistory } from "./common.ts";
+import { isPrefix, withHistory } from "./common.ts";
+import { compareVersions } from "./version-changes.ts";
+import { formatVersionTable, toVersionJson } from "./version-table.ts";
 
 const DEFAULT_LIMIT = 50;
 
 export const kvHistoryCommand: Command = {
   usage: "kv history [options] KEY_OR_PREFIX",
-  help: "Lists the changes of a key, newest first, with their time and the accessor ID of the writer's token. A write by a task also names its service. The last row shows where the history starts. A name that ends in / is a prefix:\n\n    $ kvorum kv history config/limit\n    $ kvorum kv history config/",
+  help: "Lists the changes of a key, newest first, with their time and the accessor ID of the writer's token. A write by a task also names its service. For a JSON document, a row shows the first path that changed. The last row shows where the history starts. A name that ends in / is a prefix:\n\n    $ kvorum kv history config/limit\n    $ kvorum kv history config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
+    { name: "diff", kind: "bool", help: "Shows every changed path of a document below its row." },
     JSON_FORMAT_FLAG,
     {
       name: "limit",
@@ -38,9 +35,9 @@ export const kvHistoryCommand: Command = {
       const limit = flags.int("limit", DEFAULT_LIMIT);
       const query = { recurse: isPrefix(key, flags), limit: limit > 0 ? limit + 1 : limit };
       const found = await history.versions(key, query);
-      const versions = found.slice(0, limit || undefined);
-      if (wantsJson(flags)) printJson(versions.map(toJson), terminal);
-      else terminal.print(formatVersions(versions));
+      const versions = (await compareVersions(history, found)).slice(0, limit || undefined);
+      if (wantsJson(flags)) printJson(versions.map(toVersionJson), terminal);
+      else terminal.print(formatVersionTable(versions, flags.bool("diff")));
       if (found.every(({ action }) => action === "start"))
         await explainEmptyPrefix(client, terminal, key);
       const rules = query.recurse ? await tryListRules(history) : [];
@@ -63,46 +60,6 @@ async function tryListRules(history: HistoryClient): Promise<readonly RetentionR
     if (error instanceof StatusError) return [];
     throw error;
   }
-}
-
-/** Formats the table. The service comes last, so that scripts find the other columns in place. */
-function formatVersions(versions: readonly KeyVersion[]): string {
-  const header = ["Index", "Time", "Action", "Writer", "Key", "Value"];
-  if (versions.every(({ service }) => service === undefined))
-    return formatColumns([header, ...versions.map(toRow)]);
-  const rows = versions.map((version) => [
-    ...toRow(version),
-    escapeToSingleLine(version.service ?? "-"),
-  ]);
-  return formatColumns([[...header, "Service"], ...rows]);
-}
-
-function toRow({ index, time, action, writer, key, value, count }: KeyVersion): string[] {
-  const deleted = count === undefined ? "" : `(${formatKeyCount(count)})`;
-  const event = [String(index), time ?? "-", action, writer || "-"];
-  return [...event, escapeToSingleLine(key || "/"), value ? previewValue(value) : deleted];
-}
-
-function toJson({
-  index,
-  time,
-  action,
-  writer,
-  service,
-  key,
-  value,
-  count,
-}: KeyVersion): JsonValue {
-  return {
-    Index: index,
-    Time: time ?? null,
-    Action: action,
-    Writer: writer,
-    ...(service !== undefined && { Service: service }),
-    Key: key,
-    ...(value && { Value: value.toString("base64") }),
-    ...(count !== undefined && { Count: count }),
-  };
 }
 
 export const kvRetainCommand: Command = {

@@ -84,9 +84,9 @@ function formatBlock(heading: string, lines: readonly string[], showsAll: boolea
   return [heading, ...shown.map((line) => `    ${escapeToSingleLine(line)}`)].join("\n");
 }
 
-function formatPathChange(
+export function formatPathChange(
   { action, path, before, after }: DocumentChange,
-  { hidesValues, showsAll }: DifferenceOptions,
+  { hidesValues, showsAll }: Pick<DifferenceOptions, "hidesValues" | "showsAll">,
 ): string {
   const name = `${MARKS[action]} ${path}`;
   if (hidesValues) return name;

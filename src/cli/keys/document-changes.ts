@@ -32,7 +32,7 @@ export function listDocumentChanges(
   }
 }
 
-function isDocument(value: Buffer): boolean {
+export function isDocument(value: Buffer): boolean {
   return isUtf8(value) && /^\s*[[{]/.test(value.toString());
 }
 

@@ -116,6 +116,28 @@ describe("history and undo [slow]", () => {
     await until("it is closed", async () => !(await print("kv watchers")).includes("w/"));
   });
 
+  it("shows the changed paths of a document, also in the oldest row", async () => {
+    await put("docs/a", '{"db": {"host": "old", "port": 1}, "tags": ["x"]}');
+    for (const value of ["1", "2"]) await put("docs/plain", value);
+    await put("docs/a", '{"db": {"host": "new\\u001b", "port": 1}, "tags": []}');
+    const first = '~ db.host "old" -> "new\\u001b"';
+    const row = `docs/a  ${first} (and 1 more)\n`;
+    assert.ok((await print("kv history docs/a")).includes(row));
+    assert.ok((await print("kv history -limit=1 docs/")).endsWith(row));
+    const lines = `${row}    ${first}\n    - tags[0] "x"\n`;
+    assert.ok((await print("kv history -diff docs/a")).includes(lines));
+    assert.deepEqual(JSON.parse(await print("kv history -format=json docs/a"))[0].Changes, [
+      { Action: "update", Path: "db.host" },
+      { Action: "delete", Path: "tags[0]" },
+    ]);
+    const [, reader] = await createToken("docs", 'key_prefix "docs/" { policy = "read" }');
+    for (const options of ["-diff", "-diff -limit=1"])
+      assert.doesNotMatch(await print(`kv history ${options} docs/`, reader), /old|~/);
+    await print("kv delete -recurse docs/");
+    await put("docs/a", "{}");
+    assert.match(await print("kv history docs/"), /Value\n.*docs\/a +"{}"\n/);
+  });
+
   it("shows an expiry as such", async () => {
     await client.kv.put("brief", "x", { expiresAfter: "1ms" });
     await until("the key expires", async () => !(await client.kv.get("brief")).value);

@@ -40,7 +40,11 @@ export interface SharedOptions {
 }
 
 export const SHARED_OPTIONS: readonly SharedOptions[] = [
-  { title: "Agent options", about: "Which agent a command asks, and how.", options: CLIENT_FLAGS },
+  {
+    title: "Agent options",
+    about: "Every command that calls an agent takes these. They say which agent it asks, and how.",
+    options: CLIENT_FLAGS,
+  },
   { title: "Server options", about: "Which servers may answer.", options: SERVER_FLAGS },
 ];
 

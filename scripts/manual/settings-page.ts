@@ -11,7 +11,7 @@ export function settingsPage(): string {
     ...sections.flatMap((section) => [
       section === "" ? "## Settings" : `## ${section}`,
       "",
-      ...used.filter(({ key }) => getSection(key) === section).map(formatSetting),
+      ...formatSection(used.filter(({ key }) => getSection(key) === section)),
       "",
     ]),
     "## Settings without effect",
@@ -25,6 +25,18 @@ export function settingsPage(): string {
     list(settings.filter(({ effect }) => effect === "enterprise")),
   ];
   return `${lines.join("\n")}\n`;
+}
+
+/** Describes each setting, or all at once if they only override top-level settings. */
+function formatSection(settings: readonly SettingDefinition[]): readonly string[] {
+  if (!settings.every(isReloadableOverride)) return settings.map(formatSetting);
+  const rule =
+    "Each overrides the top-level setting of its name for one protocol, and is reloadable";
+  return [`${rule}: ${list(settings)}.`];
+}
+
+function isReloadableOverride({ key, description, reloads }: SettingDefinition): boolean {
+  return reloads === true && description.startsWith(`Overrides \`${key.split(".").at(-1)}\``);
 }
 
 function formatSetting(setting: SettingDefinition): string {

@@ -17,8 +17,8 @@ describe("the manual", () => {
   it("documents every command in docs/reference/cli.md, matching its help text", async () =>
     assertGeneratedSection("docs/reference/cli.md", await cliPage()));
 
-  it("lists the classes of writes in docs/reference/limits.md", () =>
-    assertGeneratedBlock("docs/reference/limits.md", "write-classes", quotaTable()));
+  it("lists the classes of writes in src/server/README.md", () =>
+    assertGeneratedBlock("src/server/README.md", "write-classes", quotaTable()));
 
   it("lists every problem code in docs/reference/monitoring.md", () =>
     assertGeneratedBlock("docs/reference/monitoring.md", "problems", formatProblemTables()));
@@ -38,8 +38,8 @@ describe("the manual", () => {
     );
   });
 
-  it("documents every queue level in docs/reference/limits.md", () =>
-    assertGeneratedBlock("docs/reference/limits.md", "overload", formatOverloadTable()));
+  it("documents every queue level in src/lib/platform/README.md", () =>
+    assertGeneratedBlock("src/lib/platform/README.md", "overload", formatOverloadTable()));
 
   it("has the same figures in the README as on the benchmark page", () => {
     const page = readProjectFile("docs/reference/benchmarks.md");

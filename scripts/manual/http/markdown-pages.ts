@@ -37,12 +37,11 @@ const MIN_SHARING_ROUTES = 3;
 
 /** The paths of the routes that `other.md` only lists. An agent's OpenAPI document has the details. */
 const LISTED_PATHS = [
-  // Programs rarely call these, because each has a command or a page in the UI.
-  /^\/v1\/(backups?|engine|internal|kubernetes|notify|operator|usage|volumes?|workload)(\/|$)/,
-  /^\/(debug|v1\/coordinate)\//,
-  // These exist only for Consul's clients: the service mesh, and the legacy ACL API.
-  /^\/v1\/(agent\/connect|config|connect|discovery-chain)(\/|$)/,
-  /^\/v1\/acl\/(create|update|destroy|info|clone|list|rules)(\/|$)/,
+  // These have a command or a page in the UI.
+  /^\/v1\/(acl|backups?|engine|internal|kubernetes|notify|operator|usage|volumes?|workload)(\/|$)/,
+  /^\/(debug|v1\/(coordinate|event|kv-history|agent(?!\/journal)))\//,
+  // These exist only for Consul's clients, because there is no service mesh.
+  /^\/v1\/(config|connect|discovery-chain)(\/|$)/,
 ];
 
 /** Returns the generated part of a page: a list of its routes, their details and their objects. */

@@ -35,7 +35,8 @@ export function mergeLayers(layers: readonly Layer[], snapshot: KeySnapshot): Me
   // Such a value would replace all settings of the layers below it.
   const invalid = layers.length > 1 && contents.find(({ value }) => !isMapping(value));
   if (invalid) throw createSettingsError(`${invalid.layer.name}: a layer must be a JSON object`);
-  return { value: contents.map(({ value }) => value).reduce(mergeValues, {}), contents };
+  const values = contents.map(({ value }) => value);
+  return { value: values.length === 0 ? {} : mergeValues(values), contents };
 }
 
 function readLayer(layer: Layer, snapshot: KeySnapshot): LayerContent | undefined {
@@ -49,12 +50,16 @@ function readLayer(layer: Layer, snapshot: KeySnapshot): LayerContent | undefine
   );
 }
 
-function mergeValues(lower: unknown, upper: unknown): unknown {
-  if (!isMapping(lower) || !isMapping(upper)) return upper;
-  const members = new Map(Object.entries(lower));
-  for (const [name, value] of Object.entries(upper))
-    members.set(name, mergeValues(members.get(name), value));
-  return Object.fromEntries(members);
+/** Merges the values that the layers have at one path, lowest first. */
+function mergeValues(values: readonly unknown[]): unknown {
+  const lastReplacing = values.findLastIndex((value) => !isMapping(value));
+  const mappings = values.slice(lastReplacing + 1).filter(isMapping);
+  if (mappings.length <= 1) return values.at(-1);
+  const members = new Map<string, readonly unknown[]>();
+  for (const mapping of mappings)
+    for (const name of Object.keys(mapping))
+      members.set(name, [...(members.get(name) ?? []), mapping[name]]);
+  return Object.fromEntries(Array.from(members, ([name, each]) => [name, mergeValues(each)]));
 }
 
 /**
@@ -75,12 +80,12 @@ function* listLeaves(
 ): Generator<Omit<SettingValue, "layer">> {
   if (pathLength > MAX_PATH_LENGTH)
     throw createSettingsError(`the path of a value has more than ${MAX_PATH_LENGTH} characters`);
-  const members = isMapping(value) ? Object.entries(value) : [];
+  if (!isMapping(value)) return yield { path, value };
+  const names = Object.keys(value);
+  if (names.length === 0 && path.length > 0) yield { path, value };
   const separatorLength = path.length === 0 ? 0 : 1;
-  for (const [name, member] of members)
-    yield* listLeaves(member, [...path, name], pathLength + separatorLength + name.length);
-  const isEmptyRoot = isMapping(value) && path.length === 0;
-  if (members.length === 0 && !isEmptyRoot) yield { path, value };
+  for (const name of names)
+    yield* listLeaves(value[name], [...path, name], pathLength + separatorLength + name.length);
 }
 
 /** Returns the highest layer that sets a path, or replaces one of its parents. */

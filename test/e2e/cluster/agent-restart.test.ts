@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { assertCanListen } from "../../../src/workloads/daemon/addresses.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { verifyReplicas } from "../../support/final-verification.ts";
 import { Machine } from "../../support/machine.ts";
@@ -34,15 +35,10 @@ describe("stopping the agent of a node that runs a task", { timeout: 240_000 }, 
     });
     worker = new Machine({ name: "w1", address: `${network}.2`, directory: join(directory, "w1") });
     await Promise.all([manager.start(), worker.start()]);
-    await manager.run([
-      "swarm",
-      "init",
-      "--listen-addr",
-      manager.address,
-      "--restart-grace",
-      "10m",
-    ]);
+    await manager.run(["swarm", "init", "--restart-grace", "10m"]);
     await worker.join(manager, "worker");
+    // The manager listens only on its `bind_addr`, so the port is free on other addresses.
+    await assertCanListen(`${network}.9:2377`);
     await manager.run([
       "service",
       "create",

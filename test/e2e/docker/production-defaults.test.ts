@@ -289,6 +289,31 @@ describe("a site on default settings, with agents that lack root", { timeout: 1_
     await lab.machine("node-3").run("sudo systemctl restart kvorum");
   });
 
+  step("runs a job beside the directory that it reads, and awaits a repeated run", async () => {
+    const directory = join(lab.directory, "orders");
+    const placement = { constraints: ["node.hostname==node-2"] };
+    const job = buildJob("sleep 3; test -e /orders/ready", "0 3 1 1 *");
+    describeSite({
+      db: {
+        image: "shop:1",
+        command: shell(IDLE),
+        volumes: [`${directory}:/orders`],
+        deploy: { placement },
+      },
+      copy: { ...job, volumes: [`${directory}:/orders:ro`] },
+    });
+    await first.run("kvorum compose up --wait");
+    await first.run("kvorum service update --detach --force shop_copy");
+    const [, machine] = await waitForTask("copy", "Failed");
+    assert.equal(machine.host.name, "node-2");
+    await waitForOutput("kvorum status", /shop_copy/);
+    const repeat = "kvorum compose up --wait copy";
+    assert.match(await first.run(`${repeat} 2>&1 || echo refused`), /shop_copy failed.*refused/s);
+    await first.run("kvorum compose exec -T db touch /orders/ready");
+    assert.match(await first.run(repeat), /Service shop_copy completed/);
+    await first.run("kvorum compose down");
+  });
+
   step("gives each run new volumes, and runs elsewhere once its node is lost", async () => {
     const script = `test ! -e ${DATA}/used && touch ${DATA}/used`;
     const job = buildJob(script, "0 3 1 1 *") as { deploy: object };

@@ -2,14 +2,21 @@ import {
   ApiWriteQueue,
   type Clock,
   FairQueue,
+  FLOW_LEVELS,
   isLargeBody,
   SMALL_REQUEST_BYTES,
 } from "../../lib/platform/index.ts";
 import type { MaybeAsync } from "../../lib/util/async/maybe-async.ts";
-import { CommitTimer } from "./commit-timer.ts";
+import { type CommitReader, CommitTimer } from "./commit-timer.ts";
 import type { HttpApiRequest } from "./request.ts";
 
 type WriteRequest = Pick<HttpApiRequest, "body" | "caller" | "onGone">;
+
+interface StoreWrite<T> {
+  readonly send: () => MaybeAsync<T>;
+  readonly readCommit: CommitReader<T>;
+  readonly operations?: number;
+}
 
 /** Routes whose writes cost the leader more than a log entry, and do not wait for a task. */
 const QUEUED_ROUTES =
@@ -51,24 +58,27 @@ export class WriteQueue {
   run<T>(
     call: WriteRequest,
     datacenter: string,
-    send: () => MaybeAsync<T>,
-    operations = 1,
+    { send, readCommit, operations = 1 }: StoreWrite<T>,
   ): Promise<T> {
     const { body, onGone: onCancel } = call;
     const caller = this.#getCaller(call, datacenter);
     const timer = caller === OTHER_DATACENTERS ? this.#remoteTimer : this.#localTimer;
-    const runningBytes = weighWrite(body.length, operations, timer.scale);
     const isLarge = isLargeBody(body);
-    const sendTimed = (): Promise<T> => timer.time(send, isLarge);
-    if (body.length <= SMALL_REQUEST_BYTES) {
+    const isSmall = body.length <= SMALL_REQUEST_BYTES;
+    const queue = isSmall ? this.#smallWrites : this.#storeWrites;
+    // No write of a busy caller runs alone, unless it takes that caller's whole share.
+    const isRenewal = queue.load.waiting > 0 && !isLarge && timer.claimRenewal();
+    const runningBytes = isRenewal
+      ? FLOW_LEVELS[isSmall ? "small-writes" : "store-writes"].capacity / 2
+      : weighWrite(body.length, operations, timer.scale);
+    // A large write is not sampled, because its size decides its time.
+    const sendTimed = (): Promise<T> => timer.time(send, isLarge ? () => false : readCommit);
+    if (isSmall) {
       const kind = operations > 1 ? "batch" : "";
-      return this.#smallWrites.run({ caller, kind, runningBytes, onCancel }, sendTimed);
+      return queue.run({ caller, kind, runningBytes, onCancel }, sendTimed);
     }
     const kind = isLarge ? "large" : "medium";
-    return this.#storeWrites.run(
-      { caller, kind, bytes: body.length, runningBytes, onCancel },
-      sendTimed,
-    );
+    return queue.run({ caller, kind, bytes: body.length, runningBytes, onCancel }, sendTimed);
   }
 
   /** Runs the handler of the route with the pattern `path`, in its turn if the route has a queue. */

@@ -31,7 +31,7 @@ export {
 export { ApiWriteQueue, onClientGone } from "./flow/api-write-queue.ts";
 export { FairQueue, type Permit, type QueuedRequest } from "./flow/fair-queue.ts";
 export { InputQueue, inputQueue } from "./flow/input-queue.ts";
-export { CONTENDED_IDLE_MS, SMALL_REQUEST_BYTES } from "./flow/levels.ts";
+export { CONTENDED_IDLE_MS, FLOW_LEVELS, SMALL_REQUEST_BYTES } from "./flow/levels.ts";
 export { isLargeBody, readBoundedBody } from "./flow/request-bodies.ts";
 export { CURRENT_VERSION_LINK } from "./fs/atomic-directory.ts";
 export { getBlockBytes } from "./fs/block-size.ts";

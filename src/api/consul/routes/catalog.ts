@@ -152,9 +152,11 @@ export const catalogRoutes: readonly Route[] = [
       const options = { datacenter, token: input.token || call.token };
       call.audit?.attributeTo(options.token);
       call.audit?.add(describeRegistration(registration));
-      await context.writes.run(call, datacenter, () =>
-        context.backend.call("Catalog.Register", { registration, options }),
-      );
+      await context.writes.run(call, datacenter, {
+        send: () => context.backend.call("Catalog.Register", { registration, options }),
+        // A registration that is refused throws.
+        readCommit: () => true,
+      });
       return addLiveAgentWarning(TRUE_RESPONSE, context, [registration.node.node], options);
     },
   },

@@ -293,7 +293,7 @@ function sendWrite(
     context.backend.call("KV.Apply", { write, wantsIndex: true, options });
   const isLock = write.verb === "lock" || write.verb === "unlock";
   if (isLock && call.body.length <= SMALL_REQUEST_BYTES) return send();
-  return context.writes.run(call, options.datacenter, send);
+  return context.writes.run(call, options.datacenter, { send, readCommit: (index) => index });
 }
 
 const kvDeleteRoute: Route = {

@@ -67,12 +67,11 @@ const txnRoute: Route = {
         acceptsPages: true,
         callerKey,
       };
-      const { results, errors, more, index } = await context.writes.run(
-        call,
-        options.datacenter,
-        () => context.backend.call("Txn.Apply", { ops: request.ops, options: paged }),
-        request.ops.length,
-      );
+      const { results, errors, more, index } = await context.writes.run(call, options.datacenter, {
+        send: () => context.backend.call("Txn.Apply", { ops: request.ops, options: paged }),
+        readCommit: (response) => response.errors.length === 0 && (response.index ?? true),
+        operations: request.ops.length,
+      });
       if (errors.length > 0) return jsonResponse(formatTxnErrors(errors, ""), [], 409);
       const headers = buildWriteHeaders(index);
       return addLiveAgentWarning(

@@ -32,6 +32,8 @@ export const MAX_PARTIAL_MESSAGES: number = MAX_REASSEMBLY_BUFFER_BYTES / MAX_FR
  * follower, with headroom.
  */
 export const MAX_CALLS_IN_FLIGHT = 65_536;
+/** Blocking queries that may be on their way to the peer. It starts that many in about 20 ms. */
+export const WATCH_WINDOW_CALLS = 512;
 /**
  * Maximum size of the requests queued for one server. Further calls fail with code `unavailable`.
  */

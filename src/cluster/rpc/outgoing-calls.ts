@@ -1,5 +1,6 @@
 import { type Clock, deferListStep } from "../../lib/platform/index.ts";
-import { assert } from "../../lib/util/assert.ts";
+import { assert, crashOnBug } from "../../lib/util/assert.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { IdTable } from "../../lib/util/collections/id-table.ts";
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
@@ -10,11 +11,12 @@ import {
   getCaller,
   isPagedMethod,
   type MethodName,
+  type ReadOptions,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
 import { CALL_FORMS, type ResponseForm } from "./compact/calls.ts";
 import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
-import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
+import { encodeDataFrame, encodeMessage, FRAME_KIND, fitsInFrame } from "./frames.ts";
 import { KeptPages } from "./kept-pages.ts";
 import * as limits from "./limits.ts";
 import { PLAIN_PAGES } from "./page-codec.ts";
@@ -25,6 +27,7 @@ import type { ReplyHeader } from "./replies.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
 import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
 import { IncomingStream, OutgoingStream } from "./stream.ts";
+import { WatchWindow } from "./watch-window.ts";
 
 interface PendingCall {
   readonly method: string;
@@ -58,6 +61,12 @@ export class OutgoingCalls {
   readonly #calls = new IdTable<PendingCall>();
   readonly #downloads = new Map<number, Download>();
   readonly #uploads = new Map<number, OutgoingStream>();
+  /** The large calls that are still in the send queue, and whether each has been canceled. */
+  readonly #unsent = new Map<number, boolean>();
+  readonly #watches = new WatchWindow({
+    send: (body) => this.#send(body),
+    sendBarrier: (onAnswer) => this.#sendBarrier(onAnswer),
+  });
   /** Keeps the replies that `ReplyReader` shares identical after they are unpacked. */
   #lastUnpacked: { readonly fields: unknown; readonly response: unknown } | undefined;
   /** Whether a call has been sent since the last reply, so that more are likely to follow. */
@@ -103,10 +112,26 @@ export class OutgoingCalls {
       this.#calls.set(id, { method, caller, form: form?.response, resolve, reject, deadline });
       options.onCancel?.(() => this.#abort(id, new CancelledError()));
       if (!this.#calls.has(id)) return;
-      if (this.#isBusy) this.#outbox.batchUntilEndOfTick(this.#clock);
-      this.#isBusy = true;
-      this.#outbox.bulk(FRAME_KIND.call, body);
+      if (!fitsInFrame(body.byteLength)) this.#send(body, this.#trackUnsent(id));
+      else if (isBlockingQuery(request)) this.#watches.submit(id, body);
+      else this.#send(body);
     });
+  }
+
+  #send(body: Uint8Array, onSent?: () => void): void {
+    if (this.#isBusy) this.#outbox.batchUntilEndOfTick(this.#clock);
+    this.#isBusy = true;
+    this.#outbox.bulk(FRAME_KIND.call, body, onSent);
+  }
+
+  /** Calls back when the peer has read all earlier calls. An error shows that as well as a result. */
+  #sendBarrier(onAnswer: () => void): void {
+    const options = { timeoutMs: limits.PEER_IDLE_TIMEOUT_MS, onCancel: undefined };
+    const answered = this.call("Status.Leader", { datacenter: "" }, options).catch(crashOnBug);
+    runInBackground(
+      answered.then(() => (this.#closed ? undefined : onAnswer())),
+      crashOnBug,
+    );
   }
 
   /**
@@ -303,15 +328,35 @@ export class OutgoingCalls {
   #abort(id: number, error: Error): void {
     const call = this.#take(id);
     if (call === undefined) return;
-    this.#cancel(id);
+    if (!this.#watches.withdraw(id)) this.#cancel(id);
     call.reject(error);
   }
 
+  /** Returns the callback for when a large call has left the send queue. */
+  #trackUnsent(id: number): () => void {
+    this.#unsent.set(id, false);
+    return () => {
+      const isCanceled = this.#unsent.get(id);
+      this.#unsent.delete(id);
+      if (isCanceled === true) this.#cancel(id);
+    };
+  }
+
+  /**
+   * Sends a cancellation behind its call, because the peer ignores one for a call that it does not
+   * know. It would overtake a large call in the queue, so it waits until that has been sent.
+   */
   #cancel(id: number): void {
     this.#downloads.delete(id);
     this.#pages.delete(id);
-    if (!this.#closed) this.#outbox.urgent(FRAME_KIND.cancel, encodeMsgpack([id]));
+    if (this.#unsent.has(id)) this.#unsent.set(id, true);
+    else if (!this.#closed) this.#outbox.bulk(FRAME_KIND.cancel, encodeMsgpack([id]));
   }
+}
+
+function isBlockingQuery(request: unknown): boolean {
+  const { options } = request as { readonly options?: Partial<ReadOptions> };
+  return (options?.minIndex ?? 0) > 0;
 }
 
 /** Passes a response to its caller, and abandons its pages if it cannot be decoded. */

@@ -26,11 +26,15 @@ function spread(world: AgentWorld, follower: number): SimAgent {
   return near;
 }
 
-/** Sends two stale reads a second, and returns how many crossed to another zone. */
-async function countFarReads(world: AgentWorld, seconds: number): Promise<number> {
+/** Sends two stale reads a second, and returns how many took as long as a trip to another zone. */
+async function countFarReads(
+  world: AgentWorld,
+  seconds: number,
+  limitMs = ONE_WAY_MS,
+): Promise<number> {
   let count = 0;
   for (let read = 0; read < 2 * seconds; read++) {
-    if ((await time(world, () => world.getAgent(3).http("GET", "/v1/kv/k?stale"))) > ONE_WAY_MS)
+    if ((await time(world, () => world.getAgent(3).http("GET", "/v1/kv/k?stale"))) > limitMs)
       count++;
     await world.scheduler.sleep(500);
   }
@@ -46,6 +50,19 @@ describe("the stale reads of a client agent [slow]", () => {
         await countFarReads(world, 30);
         assert.equal(await countFarReads(world, 200), 0);
       }));
+
+  it("leave a near server that becomes slow only once, and return when it is quick again", () =>
+    runScenario(ZONES, async (world, api) => {
+      await api.put("kv/k", "1");
+      const near = spread(world, 0);
+      await countFarReads(world, 30);
+      const { impairments } = world.internet.links;
+      impairments.set(near.host, { lossRate: 0, delayMs: 300 });
+      assert.equal(await countFarReads(world, 120, 250), 1);
+      impairments.delete(near.host);
+      await countFarReads(world, 30);
+      assert.equal(await countFarReads(world, 5), 0);
+    }));
 
   it("leave a near server while it is cut off from the others, and return to it", () =>
     runScenario(ZONES, async (world, api) => {

@@ -24,8 +24,6 @@ const MOVE_PERIOD_MS = 4_000;
  * what it costs to move them, and also what it costs a server to wake them.
  */
 const PATIENCE_PER_WATCH_MS = 0.2;
-/** The next server has to answer a probe after each batch, so that the move does not stall it. */
-const WATCHES_PER_BATCH = 500;
 /** A watch that has moved stays for this long. A silent server's connection closes sooner. */
 const WATCH_STAY_MS = 10_000;
 
@@ -60,7 +58,7 @@ export class StallDetector {
   #recheckedAt = Number.NEGATIVE_INFINITY;
   /** The names of the servers that are being compared with the others. */
   readonly #checked = new Set<string>();
-  /** The stalls of the servers that have pending calls, by name. */
+  /** By server name. A stall ends with a good probe, or when its watches have moved. */
   readonly #stalls = new Map<string, Stall>();
   #moveTimes: readonly number[] = [];
   /** The leader that the last healthy server named. */
@@ -129,8 +127,7 @@ export class StallDetector {
     const startedAt = platform.clock.now();
     const stall = this.#stalls.get(server.name) ?? { startedAt, repliedAt: startedAt };
     this.#stalls.set(server.name, stall);
-    const own = this.#startProbe(server);
-    await this.#waitAtMost(SLOW_PROBE_MS, own.done);
+    const own = await this.#probeFirst(server);
     const candidates = hasLeader(own.health) ? [] : servers.all;
     const others = candidates
       .filter(({ name }) => name !== server.name)
@@ -144,8 +141,19 @@ export class StallDetector {
       return this.#waitAtMost(ROUND_MS);
     servers.recordFailure(server);
     this.#moveCalls(server);
-    await this.#moveWatches(server, stall, own.health);
-    if (this.#listMovable(server).length === 0) this.#stalls.delete(server.name);
+    this.#moveWatches(server, own.health === "silent" ? stall.repliedAt : stall.startedAt);
+  }
+
+  /** Gives a server its head start, and a second one if this agent was too busy to read an answer. */
+  async #probeFirst(server: KnownServer): Promise<Probe> {
+    const { clock } = this.#options.platform;
+    const startedAt = clock.now();
+    const first = this.#startProbe(server);
+    await this.#waitAtMost(SLOW_PROBE_MS, first.done);
+    if (hasLeader(first.health) || clock.now() - startedAt < SLOW_PROBE_MS + ROUND_MS) return first;
+    const second = this.#startProbe(server);
+    await this.#waitAtMost(SLOW_PROBE_MS, second.done);
+    return second;
   }
 
   /** Waits for an answer that decides the comparison, or until all probes have ended. */
@@ -175,26 +183,16 @@ export class StallDetector {
     for (const { interrupt } of calls) interrupt?.();
   }
 
-  /** Interrupts a server's watches in batches, for as long as its stall lasts. */
-  async #moveWatches(server: KnownServer, stall: Stall, health: ServerHealth): Promise<void> {
-    const { servers, platform } = this.#options;
-    const now = platform.clock.now();
+  /** Interrupts a server's watches, if its stall has lasted long enough for their number. */
+  #moveWatches(server: KnownServer, stalledSince: number): void {
+    const now = this.#options.platform.clock.now();
     const watches = this.#listMovable(server).filter(
       ({ isBlocking, movedAt }) =>
         isBlocking && (movedAt === undefined || now - movedAt >= WATCH_STAY_MS),
     );
-    const dueAt = (): number =>
-      (health === "silent" ? stall.repliedAt : stall.startedAt) +
-      PATIENCE_PER_WATCH_MS * watches.length;
-    for (let at = 0; at < watches.length; at += WATCHES_PER_BATCH) {
-      const next = servers.first;
-      if (next === undefined || next.name === server.name) return;
-      if (at > 0 && (await this.#probe(next)) === "silent") return;
-      if (this.#stalls.get(server.name) !== stall || platform.clock.now() < dueAt()) return;
-      const pending = new Set(this.#listMovable(server));
-      for (const watch of watches.slice(at, at + WATCHES_PER_BATCH))
-        if (pending.has(watch)) watch.interrupt?.();
-    }
+    if (now - stalledSince < PATIENCE_PER_WATCH_MS * watches.length) return;
+    this.#stalls.delete(server.name);
+    for (const { interrupt } of watches) interrupt?.();
   }
 
   #listMovable({ name }: KnownServer): PendingCall[] {

@@ -13,6 +13,7 @@ import { benchScheduling } from "./scheduling.ts";
 import { benchStart } from "./start.ts";
 import { benchStreams } from "./streams.ts";
 import { benchWaiting } from "./waiting.ts";
+import { benchWatchStorm } from "./watch-storm.ts";
 
 /** The benchmarks by name. README.md says what each one measures, and who uses it. */
 export const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>> = {
@@ -26,6 +27,7 @@ export const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<
   keys: benchKeys,
   streams: benchStreams,
   waiting: benchWaiting,
+  "watch-storm": benchWatchStorm,
   availability: benchAvailability,
   start: benchStart,
   recovery: benchRecovery,

@@ -38,6 +38,7 @@ export const WITH_CLIENT_AGENTS = [
   "gossip-key",
   "availability",
   "cutover",
+  "watch-storm",
 ];
 
 function isMissing(program: string): boolean {

@@ -1,11 +1,11 @@
 import { formatAddress } from "../../lib/platform/index.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
-import { type AuditedResponse, finishAudit } from "./audit.ts";
+import { finishAudit } from "./audit.ts";
 import type { HttpContext } from "./context.ts";
 import { redactUrlTokens } from "./redact.ts";
 import { logRefusedResponse } from "./refusals.ts";
-import type { HttpApiRequest } from "./request.ts";
+import type { AuditedResponse, HttpApiRequest } from "./request.ts";
 import type { HttpEndpoint } from "./table.ts";
 
 /** Records a completed API request in the metrics, the audit log and the debug log. */

@@ -1,11 +1,16 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { onClientGone, setKeptAlive } from "../../lib/platform/index.ts";
+import {
+  type AuditedObject,
+  type AuditRecord,
+  onClientGone,
+  setKeptAlive,
+} from "../../lib/platform/index.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { BROWSER_HEADERS, type RequestOrigin } from "../callers/index.ts";
-import type { ApiRequestAudit } from "./audit.ts";
 import { keepOpenAfterServerClose } from "./connections/open-connections.ts";
 import type { QueryParams } from "./query.ts";
+import type { RouteResponse } from "./responses/route-response.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -38,6 +43,24 @@ export interface RequestTransportInfo {
   readonly stream: AsyncIterable<Uint8Array>;
 }
 
+export type AuditedResponse = Pick<RouteResponse, "status" | "body">;
+
+/** The audit record of a request in progress. Its handler adds the objects that it changes. */
+export interface RequestAudit {
+  /** The name of the object of an Engine API request. */
+  object: string | undefined;
+  /** Set by a handler whose status is 200 although it skipped some or all of its writes. */
+  outcome: AuditRecord["outcome"];
+  /** Adds objects. They must contain no value and no secret. */
+  add(objects: readonly AuditedObject[]): void;
+  /** Attributes the request to a token other than its own, such as the one in its body. */
+  attributeTo(token: string): void;
+  /** Waits until the token has been looked up. A handler calls this before it deletes the token. */
+  waitForCaller(): Promise<void>;
+  /** Writes the record, once the caller is known. */
+  finish(response: AuditedResponse): void;
+}
+
 /** A request as routes see it, independent of Koa, node:http and sockets. */
 export class HttpApiRequest {
   readonly method: string;
@@ -53,7 +76,7 @@ export class HttpApiRequest {
   /** The error with which the request has failed, if it has. */
   error: unknown;
   /** The request's audit record. Undefined if the audit log is off, or omits such requests. */
-  audit: ApiRequestAudit | undefined;
+  audit: RequestAudit | undefined;
   readonly source: RequestTransportInfo;
 
   constructor(

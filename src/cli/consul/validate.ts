@@ -5,7 +5,11 @@ import {
   localHostInfo,
   type RuntimeConfig,
 } from "../../daemon/config/index.ts";
-import { loadHttpsOptions } from "../../daemon/roles/index.ts";
+import {
+  lacksCertificate,
+  loadHttpsOptions,
+  MISSING_CERTIFICATE_MESSAGE,
+} from "../../daemon/roles/index.ts";
 import { LocalFileSystem } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
@@ -47,6 +51,7 @@ export const validateCommand: Command = {
 
 /** Only warns, because a configuration is often validated on a machine without its certificates. */
 async function checkHttpsFiles(config: RuntimeConfig): Promise<string[]> {
+  if (lacksCertificate(config)) return [`Warning: ${MISSING_CERTIFICATE_MESSAGE}`];
   try {
     await loadHttpsOptions(config, new LocalFileSystem());
     return [];

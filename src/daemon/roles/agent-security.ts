@@ -1,4 +1,5 @@
 import type { RpcTlsConfig, RpcTransport } from "../../cluster/rpc/index.ts";
+import type { CertificateKeyPair } from "../../lib/pki/index.ts";
 import { type FileSystem, TlsContext, type TlsContextOptions } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -47,6 +48,8 @@ interface ResolvedTls extends Omit<RpcTlsConfig, "context"> {
 export class AgentTlsManager {
   /** The PEM certificate of the HTTPS listener, if it comes from a file. */
   httpsCertificate: string | undefined;
+  /** The HTTPS certificate of a server that issues its own. */
+  ownHttpsCertificate: CertificateKeyPair | undefined;
   readonly #files: FileSystem;
   #config: TlsConfig;
   #identity: AgentIdentity | undefined;
@@ -83,6 +86,11 @@ export class AgentTlsManager {
   /** The certificate that the cluster issued to this agent, if any. */
   get identity(): AgentIdentity | undefined {
     return this.#identity;
+  }
+
+  /** The certificate that HTTPS uses in the absence of certificate files, if there is one. */
+  get issuedForHttps(): CertificateKeyPair | undefined {
+    return this.#config.tls.autoEncrypt ? this.#identity : this.ownHttpsCertificate;
   }
 
   /** The PEM certificate that this agent presents to other agents, if any. */

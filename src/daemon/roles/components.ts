@@ -8,6 +8,7 @@ import type { WatchManager } from "../../agent/watch/index.ts";
 import { type HttpServer, startHttpServer, startTaskEndpoint } from "../../api/consul/index.ts";
 import type { DnsServer } from "../../api/dns/index.ts";
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
+import type { CertificateKeyPair } from "../../lib/pki/index.ts";
 import { createStallLogger } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
@@ -25,10 +26,17 @@ import { createAgentApi } from "./agent-api.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
 import { runAutoReload } from "./auto-reload.ts";
 import type { AgentBackends } from "./backends.ts";
+import { runHttpsIssuer } from "./certificates/https-certificate.ts";
 import { startDnsIfConfigured } from "./dns.ts";
 import { startHostMetrics } from "./host-metrics.ts";
 import { buildHttpConfig } from "./http-config.ts";
-import { getConfiguredCertificate, loadHttpsOptions } from "./https.ts";
+import {
+  getConfiguredCertificate,
+  getPendingCertificate,
+  loadHttpsCredentials,
+  loadHttpsOptions,
+  MISSING_CERTIFICATE_MESSAGE,
+} from "./https.ts";
 import { startInodeCheck } from "./jobs/inode-check.ts";
 import { startKeyCheck } from "./jobs/key-check.ts";
 import { startVitalChecks } from "./jobs/vital-checks.ts";
@@ -165,12 +173,11 @@ export async function startAgentComponents(
       dnsToken = tokens.forDns;
     }),
   );
-  const secure = await loadHttpsOptions(config, platform.files, agent.identity);
+  security.ownHttpsCertificate = getPendingCertificate(options);
+  const secure = await loadHttpsOptions(config, platform.files, security.issuedForHttps);
   security.httpsCertificate = getConfiguredCertificate(config, secure?.credentials);
   if (config.http.secureListen.length > 0 && secure === undefined)
-    platform.log.logger
-      .named("agent")
-      .warn("HTTPS is off: ports.https is set, but neither cert_file nor key_file");
+    platform.log.logger.named("agent").warn(`HTTPS is off: ${MISSING_CERTIFICATE_MESSAGE}`);
   if (rpc !== undefined) rpc.onRefusal = (detail) => monitor.recordRefusal(detail);
   const common = { outcomes: monitor, agent: agentApi, config: buildHttpConfig(config), platform };
   const openEndpoint: RunningAgent["openTaskEndpoint"] = (address, namespace) =>
@@ -203,10 +210,32 @@ export async function startAgentComponents(
       replaceRoutes: relay && ((context) => relay.start(context, () => tokens.forRequests)),
     }),
   );
+  if (security.ownHttpsCertificate !== undefined && "raft" in agent)
+    startHttpsIssuer(agent, { http, security }, options, scope);
   startChecks();
   const watches = http.addresses.length > 0 ? await startWatches(http, options, scope) : undefined;
   scope.use(tokens.onChange(() => watches?.retryNow()));
   return { ...components, http, watches };
+}
+
+function startHttpsIssuer(
+  agent: RunningServer,
+  { http, security }: { readonly http: HttpServer; readonly security: AgentTlsManager },
+  { config, platform }: NodeOptions,
+  scope: Scope,
+): void {
+  const getCluster = () => agent.state.workloads.cluster().value;
+  const install = async (pair: CertificateKeyPair): Promise<void> => {
+    security.ownHttpsCertificate = pair;
+    const current = { ...config, tls: security.settings };
+    http.changeCredentials(await loadHttpsCredentials(current, platform.files, pair));
+  };
+  scope.spawn("HTTPS certificate", (signal) =>
+    runHttpsIssuer(
+      { config, ownNames: agent.callers.ownNames, platform, getCluster, install },
+      signal,
+    ),
+  );
 }
 
 function startServingMonitor(

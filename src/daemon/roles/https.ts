@@ -5,6 +5,12 @@ import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { ProtocolTlsSettings, RuntimeConfig } from "../config/index.ts";
 
+export const MISSING_CERTIFICATE_MESSAGE =
+  "ports.https needs cert_file and key_file, except on the servers of a cluster from `kvorum init`";
+
+/** Handshakes fail while a listener has this certificate. */
+const NOT_YET_ISSUED: CertificateKeyPair = { certificate: "", key: "" };
+
 /**
  * Returns the HTTPS listener options, or `undefined` if HTTPS is not configured. Rejects with code
  * `config` if the certificate files are unusable.
@@ -12,24 +18,49 @@ import type { ProtocolTlsSettings, RuntimeConfig } from "../config/index.ts";
 export async function loadHttpsOptions(
   config: RuntimeConfig,
   files: FileSystem,
-  identity?: CertificateKeyPair,
+  issued?: CertificateKeyPair,
 ): Promise<HttpsOptions | undefined> {
   const { http, limits } = config;
-  if (!isHttpsEnabled(config)) return undefined;
+  if (!isHttpsEnabled(config, issued)) return undefined;
   return {
     listenAddresses: http.secureListen,
-    credentials: await loadHttpsCredentials(config, files, identity),
+    credentials: await loadHttpsCredentials(config, files, issued),
     handshakeTimeoutMs: limits.httpsHandshakeTimeoutMs,
   };
 }
 
 /**
- * Reports whether to open an HTTPS listener, which requires a port and either certificate files or
- * `auto_encrypt`. A port without a certificate is ignored rather than rejected, because Consul
- * accepts that configuration and its client tests rely on it.
+ * Reports whether to open an HTTPS listener, which requires a port, and either certificate files or
+ * a certificate that the cluster issues. A port without a certificate is ignored rather than
+ * rejected, because Consul accepts that configuration and its client tests rely on it.
  */
-export function isHttpsEnabled({ http, tls }: Pick<RuntimeConfig, "http" | "tls">): boolean {
-  return http.secureListen.length > 0 && (hasCertificateFiles(tls.https) || tls.autoEncrypt);
+export function isHttpsEnabled(
+  { http, tls }: Pick<RuntimeConfig, "http" | "tls">,
+  issued?: CertificateKeyPair,
+): boolean {
+  const hasCertificate = hasCertificateFiles(tls.https) || tls.autoEncrypt || issued !== undefined;
+  return http.secureListen.length > 0 && hasCertificate;
+}
+
+/**
+ * Returns the certificate with which a server starts if it issues its own for HTTPS, and otherwise
+ * `undefined`. That needs the CA of `kvorum init` or `swarm init`.
+ */
+export function getPendingCertificate({
+  config,
+  identity,
+}: {
+  readonly config: RuntimeConfig;
+  readonly identity?: CertificateKeyPair | undefined;
+}): CertificateKeyPair | undefined {
+  return config.server && identity !== undefined && lacksCertificate(config)
+    ? NOT_YET_ISSUED
+    : undefined;
+}
+
+/** Reports whether the configuration has an HTTPS port, but names no certificate for it. */
+export function lacksCertificate(config: RuntimeConfig): boolean {
+  return config.http.secureListen.length > 0 && !isHttpsEnabled(config);
 }
 
 /** Returns the listener's certificate, unless the cluster issues and renews it. */
@@ -46,18 +77,18 @@ function hasCertificateFiles({ certFile, keyFile }: ProtocolTlsSettings): boolea
 
 /**
  * Loads the HTTPS certificate, key and CAs. Rejects with a `config` error that names the setting
- * and uses Consul's message where there is one. An `auto_encrypt` client without certificate files
- * uses `identity`, and its handshakes fail until that certificate has been issued.
+ * and uses Consul's message where there is one. Without certificate files, uses the certificate
+ * that the cluster has `issued`.
  */
 export async function loadHttpsCredentials(
   { tls: { https: tls, preferOurCiphers, autoEncrypt } }: RuntimeConfig,
   files: FileSystem,
-  identity?: CertificateKeyPair,
+  issued?: CertificateKeyPair,
 ): Promise<HttpsCredentials> {
-  const issued = autoEncrypt ? identity : undefined;
+  const { certificate, key: issuedKey } = issued ?? NOT_YET_ISSUED;
   const pair =
-    autoEncrypt && !hasCertificateFiles(tls)
-      ? { cert: Buffer.from(issued?.certificate ?? ""), key: Buffer.from(issued?.key ?? "") }
+    (autoEncrypt || issued !== undefined) && !hasCertificateFiles(tls)
+      ? { cert: Buffer.from(certificate), key: Buffer.from(issuedKey) }
       : await loadKeyPair(tls, files);
   if (pair === undefined)
     throw new KvorumError("config", "ports.https needs cert_file and key_file");

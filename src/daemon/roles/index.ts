@@ -10,7 +10,7 @@ export {
   toSignedCertificate,
 } from "./certificates/certificate-signer.ts";
 export { runRenewalLoop } from "./certificates/renewal.ts";
-export { loadHttpsOptions } from "./https.ts";
+export { lacksCertificate, loadHttpsOptions, MISSING_CERTIFICATE_MESSAGE } from "./https.ts";
 export { subscribeToServerAvailable } from "./local-agent.ts";
 export { hasOtherVoter } from "./membership/leave.ts";
 export { buildMetricsOptions } from "./metric-options.ts";

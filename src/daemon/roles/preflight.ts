@@ -7,7 +7,7 @@ import {
 } from "../../lib/platform/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { AgentTlsManager } from "./agent-security.ts";
-import { loadHttpsOptions } from "./https.ts";
+import { getPendingCertificate, loadHttpsOptions } from "./https.ts";
 import type { NodeOptions } from "./options.ts";
 
 const POOLS = ["lan", "wan"] as const;
@@ -28,7 +28,11 @@ export async function runPreflightChecks({
   identity,
 }: NodeOptions): Promise<void> {
   await AgentTlsManager.open(config, platform.files, identity);
-  const https = await loadHttpsOptions(config, platform.files);
+  const https = await loadHttpsOptions(
+    config,
+    platform.files,
+    getPendingCertificate({ config, identity }),
+  );
   if (config.gossip.keyringFile)
     for (const kind of config.server ? POOLS : POOLS.slice(0, 1))
       await readKeyringFile(platform.files, getPoolFilePaths(config.dataDir, kind).keyring);

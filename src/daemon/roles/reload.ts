@@ -61,11 +61,12 @@ async function applyConfig(
   const fresh = await readConfig();
   // Validate everything first, so that an error aborts the reload before anything changes.
   const watches = parseConfiguredWatches(fresh);
-  const credentials = isHttpsEnabled(config)
-    ? await loadHttpsCredentials(fresh, platform.files, security.identity)
+  const credentials = isHttpsEnabled(config, security.issuedForHttps)
+    ? await loadHttpsCredentials(fresh, platform.files, security.issuedForHttps)
     : undefined;
   // HTTPS that is turned on takes effect at the next start, which must not be the first to fail.
-  if (credentials === undefined) await loadHttpsOptions(fresh, platform.files, security.identity);
+  if (credentials === undefined)
+    await loadHttpsOptions(fresh, platform.files, security.issuedForHttps);
   const encrypt = await encryption?.prepare(fresh.dataKeyFile);
   const applySecurity = await security.prepare(fresh);
   if (credentials !== undefined) components?.http?.changeCredentials(credentials);

@@ -55,7 +55,11 @@ export const ADDRESS_SETTINGS: readonly SettingDefinition[] = [
   ),
   intSetting("ports.dns", "Port for the DNS server.", { default: 8600, flag: "dns-port" }),
   intSetting("ports.http", "Port for the HTTP API.", { default: 8500, flag: "http-port" }),
-  intSetting("ports.https", "Port for the HTTPS API.", { default: -1, flag: "https-port" }),
+  intSetting(
+    "ports.https",
+    "Port for the HTTPS API. It needs `cert_file` and `key_file`, except on the servers of a cluster from `kvorum init`.",
+    { default: -1, flag: "https-port" },
+  ),
   intSetting(
     "ports.kubernetes",
     "Port for the Kubernetes API, which servers open once `kvorum kubeconfig` has turned it on.",

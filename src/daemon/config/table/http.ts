@@ -38,7 +38,7 @@ export const HTTP_SETTINGS = {
   ),
   allowedHosts: stringListSetting(
     "http_config.allowed_hosts",
-    "Additional host names whose web pages may call privileged routes, such as `kvorum.example.com` or `*.example.com`.",
+    "Additional host names whose web pages may call privileged routes, such as `kvorum.example.com` or `*.example.com`. A server that issues its own HTTPS certificate includes them.",
     {
       own: true,
     },

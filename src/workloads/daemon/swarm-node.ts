@@ -16,6 +16,7 @@ import { hasOtherVoter, type RunningClient, type RunningServer } from "../../dae
 import {
   type Clock,
   type Logger,
+  type Platform,
   type RandomSource,
   sleepUnlessAborted,
   TimeSlicer,
@@ -168,6 +169,10 @@ export class SwarmNode implements AsyncDisposable {
 
   get encryption(): DataEncryption | undefined {
     return this.#deps.encryption;
+  }
+
+  get storage(): Pick<Platform, "files" | "disks"> {
+    return this.#deps.platform;
   }
 
   get random(): RandomSource {

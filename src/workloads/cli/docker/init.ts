@@ -82,7 +82,7 @@ To add a worker:
 
     ${worker}
 
-Traffic between tasks on different nodes is not encrypted. To encrypt all overlay networks, install WireGuard on every node and run:
+If you will run containers, the traffic between them is not encrypted until you install WireGuard on every node and run:
 
     kvorum swarm update --encrypt-overlays
 `;

@@ -11,6 +11,7 @@ import { SwarmRequestError } from "../errors.ts";
 import { usesSwarmIssuedCertificate } from "../identity.ts";
 import { EngineRequestBody, logUnknownFields } from "../request-body.ts";
 import type { SwarmNode } from "../swarm-node.ts";
+import { findMissingMount } from "./backup-mount.ts";
 import { createBootstrapMembership } from "./bootstrap-membership.ts";
 import { parseInitSettings } from "./init-settings.ts";
 
@@ -41,6 +42,13 @@ export async function initSwarm(node: SwarmNode, request: EngineRequest): Promis
   }
   node.assertNotInSwarm();
   await assertCanListen(chooseListenAddress(addresses, config.bindAddr, node.interfaces()));
+  // A new cluster marks its backup directory as present, even if that is a bare mount point.
+  const missingMount = await findMissingMount(node.storage, config.backup.directory);
+  if (missingMount !== undefined)
+    throw new SwarmRequestError(
+      400,
+      `backup.directory is on ${missingMount}, which /etc/fstab lists, but which is not mounted. Mount it, or the backups would stay on the local disk`,
+    );
   const secured = usesSwarmIssuedCertificate(node.agent);
   const ca = body.object("Spec")?.["CAConfig"];
   const certificateExpiryNs = isJsonObject(ca) ? ca["NodeCertExpiry"] : undefined;

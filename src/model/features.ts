@@ -73,6 +73,10 @@ const FEATURES = {
       "Swarm.Traffic/signals.requests.revisions.kinds": "keep",
     },
   },
+  "answers that agents keep": {
+    since: 11,
+    rpcFields: { "*/options.tracking": "keep" },
+  },
   "one run for each due time": {
     since: 11,
     storedFields: { "services/job.dueTimes": "keep" },

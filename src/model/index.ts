@@ -36,6 +36,7 @@ export * from "./notifications.ts";
 export * from "./operator.ts";
 export * from "./options.ts";
 export * from "./pages.ts";
+export * from "./reads/answers.ts";
 export * from "./registration-ids.ts";
 export * from "./removals.ts";
 export * from "./resource-methods.ts";

@@ -15,7 +15,9 @@ export const WRITE = {
   pages: undefined,
   isCachedOnServer: false,
   agentCache: "none",
+  answers: "none",
   apiMetric: undefined,
+  isProbed: true,
   isUpkeep: false,
   readFloor: undefined,
   canBlock: false,
@@ -63,14 +65,17 @@ export const RAFT_STATUS = { ...LOCAL_READ, isRaftStatus: true } as const;
 // Servers limit the rate of only Consul's API. Other methods keep the cluster running or repair it.
 export const STORE_WRITE = { ...WRITE, rateLimits: "all" } as const;
 export const URGENT_WRITE = { ...STORE_WRITE, flow: "urgent" } as const;
+/** A write to the catalog, to prepared queries or to the ACLs that filter them. */
+export const DISCOVERY_WRITE = { ...STORE_WRITE, answers: "changed" } as const;
 export const STORE_READ = { ...READ, rateLimits: "all" } as const;
 export const STORE_LIST = { ...STORE_READ, ...LIST } as const;
 export const KV_READ = { ...STORE_READ, readFloor: "kv", needsData: true } as const;
 export const KV_LIST = { ...KV_READ, ...LIST } as const;
 export const CATALOG_READ = { ...STORE_READ, readFloor: "catalog", needsData: true } as const;
 export const CATALOG_LIST = { ...CATALOG_READ, ...LIST } as const;
+export const KEPT_LIST = { ...CATALOG_LIST, answers: "kept" } as const;
 /** Many clients repeat these reads, and the catalog changes far less often than keys. */
-export const CACHED_LIST = { ...CATALOG_LIST, isCachedOnServer: true } as const;
+export const CACHED_LIST = { ...KEPT_LIST, isCachedOnServer: true } as const;
 export const ACL_READ = { ...STORE_READ, readFloor: "acl" } as const;
 
 export const SWARM_READ = { ...READ, readFloor: "swarm" } as const;

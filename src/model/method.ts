@@ -9,7 +9,7 @@ import {
   stringSchema,
 } from "../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
-import type { ReadOptions, ReadResponse, WriteOptions } from "./options.ts";
+import type { AnswerTracking, ReadOptions, ReadResponse, WriteOptions } from "./options.ts";
 import { writeIdSchema } from "./writes/ids.ts";
 
 /**
@@ -56,8 +56,12 @@ export interface MethodProperties {
   readonly isCachedOnServer: boolean;
   /** An agent keeps a cached response `refreshed` with blocking queries, or lets it expire. */
   readonly agentCache: "refreshed" | "expiring" | "none";
+  /** Whether agents keep the answers to its stale reads, or it is a write that changes such answers. */
+  readonly answers: "kept" | "changed" | "none";
   /** The name under which an agent counts the requests of its HTTP API, as Consul does. */
   readonly apiMetric: string | undefined;
+  /** Whether a client probes the server while the call is pending, to find out if it has stalled. */
+  readonly isProbed: boolean;
   /** Whether agents call it for their own upkeep, so that a server logs its refusals. */
   readonly isUpkeep: boolean;
   /** Names the group of methods across which an agent's reads are monotonic. */
@@ -118,6 +122,7 @@ export const readOptionsSchema = record<ReadOptions>({
   maxWaitMs: finiteNumberSchema,
   filter: stringSchema,
   acceptsPages: optional(booleanSchema),
+  tracking: optional(record<AnswerTracking>({ tracker: stringSchema, id: nonNegativeIntSchema })),
 });
 export const writeOptionsSchema: Schema<WriteOptions> = record<Omit<WriteOptions, "callerKey">>({
   writeId: optional(writeIdSchema),

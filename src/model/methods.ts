@@ -59,6 +59,8 @@ import {
   CACHED_LIST,
   CATALOG_LIST,
   CATALOG_READ,
+  DISCOVERY_WRITE,
+  KEPT_LIST,
   KV_LIST,
   KV_READ,
   LEADER_QUERY,
@@ -93,6 +95,7 @@ import {
   NODE_PAGES,
   SERVICE_TAG_PAGES,
 } from "./page-formats.ts";
+import { ANSWER_METHODS } from "./reads/answers.ts";
 import type { RemovedCatalogIds } from "./removals.ts";
 import {
   autopilotInputSchema,
@@ -196,7 +199,7 @@ export const RPC_METHODS = {
   "Session.Node": defineMethod(KV_LIST, { node: stringSchema }, returns<readonly Session[]>()),
 
   "Txn.Apply": defineMethod(
-    { ...URGENT_WRITE, pages: { ...LIST_PAGES, field: "results" } },
+    { ...URGENT_WRITE, answers: "changed", pages: { ...LIST_PAGES, field: "results" } },
     { ops: list(txnOpSchema) },
     returns<TxnResponse>(),
   ),
@@ -215,7 +218,7 @@ export const RPC_METHODS = {
    * in `options` is needed only to add or change an instance.
    */
   "Catalog.Register": defineMethod(
-    { ...URGENT_WRITE, apiMetric: "catalog_register", isUpkeep: true },
+    { ...URGENT_WRITE, answers: "changed", apiMetric: "catalog_register", isUpkeep: true },
     {
       registration: registrationSchema,
       heeds: optional(deregistrationCutoffsSchema),
@@ -233,7 +236,7 @@ export const RPC_METHODS = {
    * `nodeToken` or the token in `options` must allow the removal.
    */
   "Catalog.Deregister": defineMethod(
-    { ...URGENT_WRITE, apiMetric: "catalog_deregister" },
+    { ...URGENT_WRITE, answers: "changed", apiMetric: "catalog_deregister" },
     {
       node: stringSchema,
       serviceId: stringSchema,
@@ -277,14 +280,14 @@ export const RPC_METHODS = {
    * all rows of a node that its token may write.
    */
   "Catalog.NodeServices": defineMethod(
-    { ...CATALOG_LIST, pages: listIn("services"), apiMetric: "catalog_node_services" },
+    { ...KEPT_LIST, pages: listIn("services"), apiMetric: "catalog_node_services" },
     { node: stringSchema, byOwner: optional(booleanSchema) },
     returns<
       { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined
     >(),
   ),
   "Health.Node": defineMethod(
-    CATALOG_LIST,
+    KEPT_LIST,
     { node: stringSchema, byOwner: optional(booleanSchema) },
     returns<readonly Check[]>(),
   ),
@@ -392,9 +395,9 @@ export const RPC_METHODS = {
   ),
 
   /** Returns the ID of the new query. */
-  "Query.Create": defineMethod(STORE_WRITE, { query: queryInputSchema }, returns<string>()),
-  "Query.Update": defineMethod(STORE_WRITE, { query: queryInputSchema }, returns<void>()),
-  "Query.Delete": defineMethod(STORE_WRITE, { id: stringSchema }, returns<void>()),
+  "Query.Create": defineMethod(DISCOVERY_WRITE, { query: queryInputSchema }, returns<string>()),
+  "Query.Update": defineMethod(DISCOVERY_WRITE, { query: queryInputSchema }, returns<void>()),
+  "Query.Delete": defineMethod(DISCOVERY_WRITE, { id: stringSchema }, returns<void>()),
   /** Rejects with code `not-found` if the query does not exist. */
   "Query.Get": defineMethod(CATALOG_READ, { id: stringSchema }, returns<PreparedQuery>()),
   "Query.List": defineMethod(CATALOG_LIST, {}, returns<readonly PreparedQuery[]>()),
@@ -482,10 +485,10 @@ export const RPC_METHODS = {
   /** Returns the caller's token. */
   "Acl.Self": defineMethod(ACL_READ, {}, returns<AclQueryResult>()),
   /** Returns the written row. */
-  "Acl.Write": defineMethod(STORE_WRITE, { input: aclWriteSchema }, returns<AclQueryResult>()),
+  "Acl.Write": defineMethod(DISCOVERY_WRITE, { input: aclWriteSchema }, returns<AclQueryResult>()),
   /** Deletes a row by ID. Succeeds even if the row does not exist. */
   "Acl.Delete": defineMethod(
-    STORE_WRITE,
+    DISCOVERY_WRITE,
     { table: aclTableSchema, id: stringSchema },
     returns<void>(),
   ),
@@ -513,7 +516,7 @@ export const RPC_METHODS = {
     returns<AclQueryResult>(),
   ),
   /** Deletes the caller's token, if it was created by a login or issued to a joining node. */
-  "Acl.Logout": defineMethod(STORE_WRITE, {}, returns<void>()),
+  "Acl.Logout": defineMethod(DISCOVERY_WRITE, {}, returns<void>()),
   /**
    * Returns the permissions of the caller's token in the given datacenter. Rejects with code
    * `permission-denied` if the token does not exist.
@@ -524,6 +527,7 @@ export const RPC_METHODS = {
     returns<ResolvedTokenPermissions>(),
   ),
 
+  ...ANSWER_METHODS,
   ...NOTIFICATION_METHODS,
   ...KEY_HISTORY_METHODS,
   ...WORKLOAD_METHODS,

@@ -4,6 +4,13 @@ import type { CallerKey, WriteId } from "./writes/ids.ts";
 /** The consistency mode of a read, as defined by Consul. */
 export type ConsistencyMode = "default" | "stale" | "consistent";
 
+/** Asks a server to tell the agent when the result of a read changes. See `reads/answers.ts`. */
+export interface AnswerTracking {
+  readonly tracker: string;
+  /** The agent's number for the answer. */
+  readonly id: number;
+}
+
 /** Options common to all reads. */
 export interface ReadOptions {
   /** Empty for the local datacenter. */
@@ -36,6 +43,7 @@ export interface ReadOptions {
    * which is gathered in time slices.
    */
   readonly acceptsPages?: boolean;
+  readonly tracking?: AnswerTracking | undefined;
 }
 
 export interface WriteOptions {
@@ -64,6 +72,8 @@ export interface ReadMeta {
   readonly knownLeader: boolean;
   /** Set if ACLs removed rows from the result. */
   readonly filteredByAcls?: true;
+  /** Set if the server has accepted the request's `tracking`. */
+  readonly isTracked?: true;
   /**
    * For a key listing that is sent in pages and reaches its `limit`: the key of the row before the
    * last. The caller needs it for a header before the last page arrives.

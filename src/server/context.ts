@@ -23,6 +23,7 @@ import type { ClusterMemberList } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
 import type { ProblemStartTracker } from "./overview/problem-starts.ts";
 import type { StoreQuota } from "./quota/quota.ts";
+import type { AnswerTrackers } from "./reads/answer-trackers.ts";
 import type { ReplicationMonitor } from "./replication-monitor.ts";
 import type { RestoreFence } from "./restore-fence.ts";
 import {
@@ -51,6 +52,7 @@ export interface ServerContext {
   readonly leadership: LeadershipTracker;
   readonly replication: ReplicationMonitor;
   readonly load: LoadTracker;
+  readonly answers: AnswerTrackers;
   readonly lockAttempts: LockAttemptCoalescer;
   readonly lockHandover: FairLockNotifier;
   readonly lockDelays: LockDelayTracker;

@@ -170,3 +170,17 @@ export const DRAIN_TIMEOUT_MS = 2_000;
 export const DRAIN_QUIET_MS = 50;
 /** Interval at which a waiting request checks whether this server has caught up. */
 export const CATCH_UP_POLL_MS = 50;
+
+/**
+ * How long a stale read waits for this server to reach the read's floor before it is forwarded. A
+ * healthy follower learns of a commit within a few milliseconds.
+ */
+export const READ_FLOOR_WAIT_MS = 50;
+
+/**
+ * Limits on the answers that a server tracks for agents, each of which takes about 500 bytes. At a
+ * limit, the server invalidates the oldest answer, or closes the oldest tracker.
+ */
+export const MAX_TRACKED_ANSWERS = 131_072;
+export const MAX_TRACKED_ANSWERS_PER_AGENT = 16_384;
+export const MAX_ANSWER_TRACKERS = 16_384;

@@ -1,6 +1,6 @@
 import { FairQueue } from "../lib/platform/index.ts";
 import { Scope } from "../lib/util/scope.ts";
-import type { LocalStateReader, ReadinessChecks, RpcBackend } from "../model/index.ts";
+import type { ReadinessChecks, RpcBackend } from "../model/index.ts";
 import { AclEnforcer } from "./access/access.ts";
 import { startPolicyPrecompiler } from "./access/policy-precompiler.ts";
 import { ACL_DISABLED_SETTINGS } from "./access/tokens.ts";
@@ -36,8 +36,9 @@ import { PeerDialer } from "./peer-dialer.ts";
 import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
 import { checkServerReadiness } from "./readiness.ts";
+import { AnswerTrackers } from "./reads/answer-trackers.ts";
 import { BlockingQueryManager } from "./reads/blocking.ts";
-import { createLocalStateReader } from "./reads/local-reads.ts";
+import { LiveServerCondition } from "./reads/condition.ts";
 import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
 import { findRelay } from "./relay.ts";
@@ -54,8 +55,6 @@ import { WriteDrainer } from "./write-drainer.ts";
 export interface Server extends AsyncDisposable {
   /** The backend for in-process callers. Forwards calls as needed. */
   readonly backend: RpcBackend;
-  /** Synchronous, possibly stale reads of this server's state. */
-  readonly local: LocalStateReader;
   /** Returns this server's view of the members. */
   members(): readonly Member[];
   /** Returns whether a verification has found that this replica differs from another. */
@@ -84,6 +83,7 @@ export function createServer(options: ServerOptions): Server {
   scope.use(context.quota);
   scope.use(context.verifier);
   scope.use(context.load);
+  scope.use(context.answers);
   scope.use(context.replication);
   scope.use(registerUsageMetrics(context));
   snapshotAfterRecoveryDelay(context, options.hub, scope);
@@ -156,7 +156,6 @@ export function createServer(options: ServerOptions): Server {
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
     backend: backends.local,
-    local: createLocalStateReader(context, reads, executions),
     members: () => context.members.members(),
     hasMismatch: () => context.verifier.condition?.kind === "mismatch",
     handOver: () => handOver(context),
@@ -239,6 +238,14 @@ function createContext({
     load: new LoadTracker(clock, (secret) =>
       access.settings.enabled ? access.tokens.findAccessorId(secret) : undefined,
     ),
+    answers: new AnswerTrackers({
+      platform,
+      raft,
+      rpc,
+      state: hub.state,
+      hasAcls: access.settings.enabled,
+      getCondition: () => condition,
+    }),
     logins: logins ?? NOOP_AUTH_METHOD_SERVICE,
     journal: createServerJournal({ settings, platform, hub }),
     logVersions,
@@ -255,6 +262,7 @@ function createContext({
       members: () => memberList.members(),
     }),
   };
+  const condition: LiveServerCondition = new LiveServerCondition(context);
   return context;
 }
 

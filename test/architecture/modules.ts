@@ -92,6 +92,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "server/event-log": ["model", "server/state"],
   "server/snapshot-archive": ["lib/platform"],
   "server/state": ["model", "model/kubernetes"],
+  "agent/answers": ["lib/platform", "model"],
   "agent/discovery": [
     "lib/platform",
     "model",
@@ -160,6 +161,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "daemon/backup",
   ],
   "daemon/roles": [
+    "agent/answers",
     "daemon/auto-join",
     "daemon/recovery",
     "daemon/backup",

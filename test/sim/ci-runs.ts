@@ -37,6 +37,7 @@ const RUNS = {
     "large-lists",
     "health crashes",
     "objects engine tenants promotions demotions transfers",
+    `kept-answers acls partitions pauses crashes transfers ${LOSSY}`,
   ],
   workloads: [
     "swarm swarm-services engine-faults crashes slow-terms",

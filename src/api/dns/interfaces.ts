@@ -1,33 +1,6 @@
-import type {
-  CacheControl,
-  MethodName,
-  MethodRequest,
-  MethodResponse,
-  RpcBackend,
-  ServiceInstance,
-} from "../../model/index.ts";
+import type { RpcBackend, ServiceInstance } from "../../model/index.ts";
 
-/** The read methods used by the DNS server. */
-export type DnsReadMethod = Extract<
-  MethodName,
-  "Catalog.Nodes" | "Catalog.NodeServices" | "Health.ServiceNodes" | "Internal.Services"
->;
-
-/**
- * The RPC backend. It is used when local state is unavailable or too stale, or when the query is
- * for another datacenter.
- */
 export type DnsRpcBackend = Pick<RpcBackend, "call">;
-
-/** The agent cache. Implemented by `daemon`. */
-export interface DnsAgentCache {
-  get<M extends "Health.ServiceNodes" | "Query.Execute">(
-    method: M,
-    request: MethodRequest<M>,
-    options: CacheControl,
-    onCancel: (cancel: () => void) => void,
-  ): Promise<{ readonly response: MethodResponse<M> }>;
-}
 
 /** The LAN gossip pool. */
 export interface DnsMemberList {

@@ -20,12 +20,6 @@ export const MAX_COMPRESSION_POINTER_OFFSET = 0x3fff;
  */
 export const MAX_CACHED_WIRE_NAMES = 8_192;
 
-/**
- * Maximum number of lookup results to cache. Entries are small because they only reference existing
- * rows in the state store.
- */
-export const MAX_CACHED_LOOKUPS = 16_384;
-
 /** Responses from state older than this are counted as stale in metrics. Matches Consul. */
 export const STALE_THRESHOLD_MS = 5_000;
 
@@ -54,16 +48,14 @@ export const MAX_WRITE_BUFFER_BYTES = 2 * (TCP_MAX_BYTES + 2);
 export const CONNECTION_IDLE_MS = 10_000;
 
 /**
- * Cache lifetime of ACL-filtered or shuffled responses. The lifetime is short because caching
- * several shuffled copies is only worthwhile for frequent queries. This value is also the interval
- * between checks for stale local state.
+ * Cache lifetime of shuffled responses. It is short because caching several shuffled copies is only
+ * worthwhile for frequent queries.
  */
 export const SHORT_CACHE_TTL_MS = 1_000;
-/**
- * Cache lifetime of responses that are neither ACL-filtered nor shuffled. They are cached if
- * requested twice within this time.
- */
+/** Cache lifetime of other responses. They are cached if requested twice within this time. */
 export const LONG_CACHE_TTL_MS = 10_000;
+/** With `use_cache` and no `cache_max_age`, how long an answer that no server tracks is reused. */
+export const DEFAULT_CACHE_MAX_AGE_MS = 1_000;
 
 /**
  * Maximum concurrent queries to recursors, each of which holds a socket. Further queries get
@@ -83,8 +75,5 @@ export const HEADER_BYTES = 12;
 export const LAST_ANSWER_DELAY_MS = 1_500;
 /** The lower end of the range that RFC 8767 §5 suggests. */
 export const MAX_LAST_ANSWER_AGE_MS = 24 * 3_600_000;
-/** Estimated memory of the last answers with and without records. An instance takes about 2 KB. */
-export const MAX_LAST_ANSWER_BYTES = 32 * 1024 * 1024;
-export const MAX_EMPTY_LAST_ANSWER_BYTES = 1024 * 1024;
 /** RFC 8767 §4 requires a TTL above 0. It is short, so that clients soon notice a recovery. */
 export const LAST_ANSWER_TTL_S = 5;

@@ -4,12 +4,13 @@ import type { Clock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   classifyRequestError,
+  type FetchedAnswer,
   type RequestFault,
   type RequestOutcomes,
   SLOW_OPERATION_MS,
 } from "../../model/index.ts";
 import type { EmptyLookupExplainer } from "./interfaces.ts";
-import type { CatalogLookup, FetchedLookup } from "./lookups.ts";
+import type { CatalogLookup } from "./lookups.ts";
 import type { DnsIdentity } from "./settings.ts";
 
 interface LookupOutcomeOptions {
@@ -28,14 +29,14 @@ const REQUEST_KINDS: Readonly<Record<InternalLookup["kind"], string>> = {
   reverse: "DNS reverse lookup",
 };
 
-/** Records how a lookup on the servers ends. Skips external names and other datacenters. */
+/** Records how a lookup on the servers ends. Skips other datacenters. */
 export function recordRemoteLookup(
-  lookup: CatalogLookup,
-  pending: Promise<FetchedLookup>,
+  lookup: InternalLookup,
+  pending: Promise<FetchedAnswer<unknown>>,
   options: LookupOutcomeOptions,
 ): void {
   const { identity, clock, outcomes } = options;
-  if (outcomes === undefined || lookup.kind === "elsewhere") return;
+  if (outcomes === undefined) return;
   if (lookup.kind !== "reverse" && lookup.datacenter !== identity.datacenter) return;
   const requestKind = REQUEST_KINDS[lookup.kind];
   const startedAt = clock.now();
@@ -52,26 +53,30 @@ export function recordRemoteLookup(
   );
 }
 
-/** Records a lookup in a server's own state. */
-export function recordLocalLookup(
+/** Records a lookup that the agent has answered by itself. */
+export function recordKeptLookup(
   lookup: InternalLookup,
-  fetched: FetchedLookup,
+  answer: FetchedAnswer<unknown>,
   options: LookupOutcomeOptions,
-): void {
-  options.outcomes?.record(REQUEST_KINDS[lookup.kind], findDenial(lookup, fetched, options));
+): "denied" | "served" {
+  const denial = findDenial(lookup, answer, options);
+  options.outcomes?.record(REQUEST_KINDS[lookup.kind], denial);
+  return denial === undefined ? "served" : "denied";
 }
 
 /** Returns a fault if the agent's own token has emptied the result. */
 function findDenial(
   lookup: InternalLookup,
-  { found, meta }: FetchedLookup,
-  { explainEmptyLookup }: LookupOutcomeOptions,
+  { rows, meta }: FetchedAnswer<unknown>,
+  { explainEmptyLookup, identity }: LookupOutcomeOptions,
 ): RequestFault | undefined {
+  if (rows > 0 || lookup.kind === "reverse" || lookup.datacenter !== identity.datacenter)
+    return undefined;
   const isFiltered = meta?.filteredByAcls === true;
   let detail: string | undefined;
-  if (lookup.kind === "node" && found.kind === "node" && found.node === undefined)
+  if (lookup.kind === "node")
     detail = explainEmptyLookup?.({ resource: "node", name: lookup.node, isFiltered });
-  if (lookup.kind === "instances" && found.kind === "instances" && found.instances.length === 0)
+  if (lookup.kind === "instances")
     detail = explainEmptyLookup?.({ resource: "service", name: lookup.service, isFiltered });
   return detail === undefined ? undefined : { kind: "errors", detail };
 }

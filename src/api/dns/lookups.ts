@@ -1,9 +1,4 @@
-import type {
-  CatalogNode,
-  InstanceWithChecks,
-  PreparedQueryResult,
-  ReadMeta,
-} from "../../model/index.ts";
+import type { CatalogNode, InstanceWithChecks, PreparedQueryResult } from "../../model/index.ts";
 import type { DnsRecord } from "./records.ts";
 
 /** A request for data needed to build a response. Names are lowercase. */
@@ -49,8 +44,21 @@ export type LookupResult =
 
 export const FAILED_LOOKUP: LookupResult = { kind: "failed" };
 
-/** The result of a remote lookup, with the metadata of its read if there was one. */
-export interface FetchedLookup {
-  readonly found: LookupResult;
-  readonly meta?: ReadMeta;
+/** A lookup of one name in the catalog. */
+export type NamedLookup = Extract<CatalogLookup, { kind: "node" | "instances" | "query" }>;
+
+export function countRows(result: LookupResult): number {
+  switch (result.kind) {
+    case "instances":
+      return result.instances.length;
+    case "query":
+      return result.found?.instances.length ?? 0;
+    case "node":
+      return Number(result.node !== undefined);
+    case "reverse":
+      return Number(result.target !== undefined);
+    case "elsewhere":
+    case "failed":
+      return 0;
+  }
 }

@@ -118,7 +118,9 @@ export class DnsResponder {
   #respond(bytes: Buffer, client: DnsClientInfo): DnsResponseMessage | Promise<DnsResponseMessage> {
     const { clock, random } = this.#options.platform;
     const startedAt = clock.now();
-    const cacheKey = buildResponseCacheKey(bytes, client.transport);
+    // The cache does not know who has asked.
+    const isShared = this.#options.clientNames === undefined;
+    const cacheKey = isShared ? buildResponseCacheKey(bytes, client.transport) : undefined;
     const place = { key: cacheKey?.key, chance: random.int(CHANCE_RANGE) };
     const cached =
       cacheKey === undefined ? undefined : this.#cache.get(cacheKey.key, startedAt, place.chance);
@@ -229,10 +231,7 @@ export class DnsResponder {
           shuffledCount: reply.shuffledCount,
           now: startedAt,
           chance,
-          ttlMs:
-            reply.shuffledCount > 1 || this.#options.resolver.isGuarded
-              ? SHORT_CACHE_TTL_MS
-              : LONG_CACHE_TTL_MS,
+          ttlMs: reply.shuffledCount > 1 ? SHORT_CACHE_TTL_MS : LONG_CACHE_TTL_MS,
         },
       );
     }

@@ -16,8 +16,8 @@ const MAX_CACHEABLE_QUERY_BYTES = 512;
 const MIN_SHUFFLED_COPIES = 8;
 const MAX_HITS_PER_SHUFFLED_COPY = 64;
 /**
- * Size of the hash table that detects repeated queries and lookups. A query or lookup is cached
- * only if it is repeated. Each slot takes 12 bytes.
+ * Size of the hash table that detects repeated queries. A response is cached only if its query is
+ * repeated. Each slot takes 12 bytes.
  */
 const CACHE_ADMISSION_TABLE_SIZE = 65_536;
 
@@ -179,7 +179,7 @@ function countVariants(shuffledCount: number): number {
  * Detects keys that repeat within a time window, so that one-off queries are not cached. Stores
  * only hashes, in a fixed-size table. After a slot collision, a key is treated as new.
  */
-export class CacheAdmissionFilter {
+class CacheAdmissionFilter {
   readonly #hashes = new Uint32Array(CACHE_ADMISSION_TABLE_SIZE);
   readonly #seenAt = new Float64Array(CACHE_ADMISSION_TABLE_SIZE);
 

@@ -1,6 +1,6 @@
 /**
  * Tracks the data that a response depends on, to decide whether the response can be cached and when
- * to invalidate it. Only local state can be watched, so a response that uses any other data is
+ * to invalidate it. Only tracked answers can be watched, so a response that uses any other data is
  * never cached.
  */
 export class ResponseDependencyTracker {

@@ -1,9 +1,8 @@
 import { type Network, type Platform, TickBudget } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { LocalStateReader, RequestOutcomes } from "../../model/index.ts";
+import type { Answers, RequestOutcomes } from "../../model/index.ts";
 import type { AuthoritativeZone, PerClientNameResolver } from "./client-zone.ts";
 import type {
-  DnsAgentCache,
   DnsMemberList,
   DnsRegistrations,
   DnsRpcBackend,
@@ -23,10 +22,11 @@ export interface DnsOptions {
   readonly settings: DnsSettings;
   /** Addresses to listen on for both UDP and TCP, as `ip:port`. */
   readonly listenAddresses: readonly string[];
-  /** Local server state, or `undefined` on a client agent. */
-  readonly local: LocalStateReader | undefined;
   readonly backend: DnsRpcBackend;
-  readonly cache: DnsAgentCache | undefined;
+  /** Returns the ACL token for lookups. Without it, they are anonymous. */
+  readonly getToken?: (() => string) | undefined;
+  /** Without the agent's store of answers, every lookup is a call. */
+  readonly answers?: Answers | undefined;
   readonly members?: DnsMemberList | undefined;
   readonly registrations?: DnsRegistrations | undefined;
   readonly outcomes?: RequestOutcomes | undefined;
@@ -44,7 +44,7 @@ export interface DnsServer extends AsyncDisposable, Pick<DnsResponder, "respond"
   readonly addresses: readonly string[];
   /** Applies new settings. */
   configure(settings: DnsSettings): void;
-  /** Discards cached responses and lookups, for example after the default token has changed. */
+  /** Discards cached responses, which is necessary after the token has changed. */
   clearCache(): void;
 }
 
@@ -53,7 +53,7 @@ export interface DnsServer extends AsyncDisposable, Pick<DnsResponder, "respond"
  * with code `unavailable`.
  */
 export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
-  const { identity, settings, listenAddresses, local, backend, cache, platform } = options;
+  const { identity, settings, listenAddresses, backend, answers, platform } = options;
   const logger = platform.log.logger.named("dns");
   const metrics = createDnsMetrics(platform.metrics, identity.nodeName);
   const scope = new Scope();
@@ -61,9 +61,9 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
   const recursors = new UpstreamDnsForwarder(platform, metrics, logger, job);
   const resolver = new LookupResolver({
     identity,
-    local,
     backend,
-    cache,
+    getToken: options.getToken ?? (() => ""),
+    answers,
     outcomes: options.outcomes,
     explainEmptyLookup: options.explainEmptyLookup,
     members: options.members,
@@ -84,10 +84,8 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
     metrics,
     logger,
   });
-  const clearCache = (): void => {
-    responder.clearCache();
-    resolver.clearCache();
-  };
+  const clearCache = (): void => responder.clearCache();
+  scope.use(resolver);
   scope.defer(clearCache);
   const { clock } = platform;
   const network = options.listenOn ?? platform.network;

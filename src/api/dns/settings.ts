@@ -4,7 +4,7 @@
  */
 export interface DnsSettings {
   readonly allowStale: boolean;
-  /** Maximum staleness of the local state. If the state is older, the query goes to the leader. */
+  /** Maximum staleness of an answer. If a server's state is older, the query goes to the leader. */
   readonly maxStaleMs: number;
   readonly nodeTtlS: number;
   /**
@@ -30,7 +30,7 @@ export interface DnsSettings {
     readonly expire: number;
     readonly minTtl: number;
   };
-  /** Whether to use the agent cache, for entries up to `cacheMaxAgeMs` old (0 for no limit). */
+  /** Whether answers that no server tracks are reused, for up to `cacheMaxAgeMs` if that is set. */
   readonly useCache: boolean;
   readonly cacheMaxAgeMs: number;
   /** Upstream servers as `ip:port`, tried in order. */

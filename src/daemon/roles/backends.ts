@@ -1,7 +1,13 @@
+import {
+  AnswerStore,
+  type CatalogFloor,
+  reportOwnChanges,
+  serveKeptAnswers,
+} from "../../agent/answers/index.ts";
 import type { LocalAgent } from "../../agent/discovery/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { interceptCalls, type RpcBackend } from "../../model/index.ts";
-import { repeatWrites } from "../../server/index.ts";
+import { type Answers, interceptCalls, type RpcBackend } from "../../model/index.ts";
+import { ReadFloor, repeatWrites } from "../../server/index.ts";
 import type { Relay } from "../migration/index.ts";
 import { withDefaultToken } from "./access/default-token.ts";
 import { AgentTokenStore } from "./access/tokens.ts";
@@ -21,7 +27,9 @@ export interface AgentBackends {
   readonly common: RpcBackend;
   /** For the agent's own operations. */
   readonly own: RpcBackend;
-  readonly dns: RpcBackend;
+  readonly answers: Answers;
+  /** Reports whether all of a client's servers are known to be silent, or to have no leader. */
+  readonly isOutage: () => boolean;
   createHttp(local: LocalAgent): RpcBackend;
 }
 
@@ -47,19 +55,25 @@ export async function openAgentBackends(
   const repeating = store instanceof RemoteBackend ? repeatWrites(store, platform) : store;
   // The relay can send a call to Consul instead, where a write must not be repeated.
   const relay = await openRelay(options, scope, pools, repeating);
+  // During a migration, the calls go to Consul.
+  const isOutage = (): boolean => !relay && store instanceof RemoteBackend && store.isOutage;
+  const answers = scope.use(createAnswerStore(options, relay ? undefined : store, isOutage));
   // All callers share one rate limit, so it lies inside the wrappers that differ between them.
-  const common = live.withRateLimit(relay?.backend ?? repeating);
+  const common = live.withRateLimit(reportOwnChanges(relay?.backend ?? repeating, answers));
   // Each kind of caller has its own default token.
-  const withToken = (getToken: () => string): RpcBackend =>
-    config.access.enabled ? withDefaultToken(common, getToken) : common;
+  const withToken = (backend: RpcBackend, getToken: () => string): RpcBackend =>
+    config.access.enabled ? withDefaultToken(backend, getToken) : backend;
   return {
     tokens,
     relay,
     common,
-    own: withToken(() => tokens.forAgent),
-    dns: withToken(() => tokens.forDns),
+    own: withToken(common, () => tokens.forAgent),
+    answers,
+    isOutage,
     createHttp(local) {
-      const authenticated = withToken(() => tokens.forRequests);
+      // A server's own state is as quick as a kept answer.
+      const keeping = config.server || relay ? common : serveKeptAnswers(common, answers);
+      const authenticated = withToken(keeping, () => tokens.forRequests);
       // The event that announces a removal from the catalog needs the default token too.
       const owner = { nodeName: config.nodeName, local };
       const notifier = new CatalogRemovalNotifier(authenticated, owner, platform.log.logger);
@@ -67,4 +81,23 @@ export async function openAgentBackends(
       return withApiMetrics(interceptCalls(authenticated, notifier.call), platform.metrics);
     },
   };
+}
+
+/** Creates the store of answers. Without `backend`, no server tracks them. */
+function createAnswerStore(
+  { config, platform, readFloors }: NodeOptions,
+  backend: RpcBackend | undefined,
+  isOutage: () => boolean,
+): AnswerStore {
+  const floors = new ReadFloor(config.datacenter, readFloors);
+  const floor: CatalogFloor = {
+    get() {
+      const position = floors.getPosition("catalog");
+      // A server's reads of its own state do not move its floor to a new epoch.
+      return config.server ? { index: position.index } : position;
+    },
+    raise: (fetchPosition) => floors.raise("catalog", fetchPosition),
+  };
+  const servers = backend && { backend, floor };
+  return new AnswerStore({ clock: platform.clock, isServer: config.server, isOutage, servers });
 }

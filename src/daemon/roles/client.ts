@@ -93,6 +93,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     const epochs = scope.use(
       new ClientEpochTracker(options, { lan: pools.lan, rpc, servers, stored }),
     );
+    const readFloors = options.readFloors ?? new Map();
     const remote = new RemoteBackend({
       rpc,
       servers,
@@ -101,7 +102,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       holdMs: config.rpcHoldTimeoutMs,
       timeoutMs: config.rpcClientTimeoutMs,
       defaultWaitMs: config.defaultQueryTimeMs,
-      readFloors: options.readFloors,
+      readFloors,
       getRoundTripMs: (name) => pools.lan.getRoundTripMs(name),
       onFailure: () => failures.recordFailure(),
       noServersError: () =>
@@ -112,7 +113,10 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
         ),
     });
     scope.use(trackServers(pools, epochs, remote, options));
-    const backends = await openAgentBackends(options, { store: remote, live, pools, scope });
+    const backends = await openAgentBackends(
+      { ...options, readFloors },
+      { store: remote, live, pools, scope },
+    );
     const client = createRunningClient(options, {
       id,
       pools,
@@ -230,6 +234,7 @@ function createRunningClient(
   return Object.assign(createAgentHandle(options, deps), {
     backend: backends.common,
     ownBackend: backends.own,
+    answers: backends.answers,
     tokens: backends.tokens,
     callers: buildCallerPolicy(options, backends.common),
     pools,

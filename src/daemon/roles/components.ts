@@ -13,13 +13,11 @@ import { createStallLogger } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
   formatServingFault,
-  type LocalStateReader,
   RELOAD_FAILURE_TAG,
   type RpcBackend,
   SERVING_FAULT_TAG,
 } from "../../model/index.ts";
 import type { AgentTokens } from "../config/index.ts";
-import { applyDefaultToken } from "./access/default-token.ts";
 import { createDnsDenialExplainer } from "./access/dns-denials.ts";
 import { openAgentAcls } from "./access/open.ts";
 import { createAgentApi } from "./agent-api.ts";
@@ -70,28 +68,26 @@ export interface AgentComponents {
 
 /**
  * Starts the components common to servers and clients: local services and checks, gossip event
- * handling and the listeners. Only servers pass `reads`.
+ * handling and the listeners.
  */
 export async function startAgentComponents(
   agent: RunningServer | RunningClient,
   options: NodeOptions,
   scope: Scope,
   {
-    reads,
     backends,
     security,
     rpc,
   }: {
     readonly rpc?: Pick<RpcTransport, "onRefusal">;
     readonly security: AgentTlsManager;
-    readonly reads?: LocalStateReader;
     readonly backends: AgentBackends;
   },
 ): Promise<AgentComponents> {
   const { config, platform } = options;
   const { pools, tokens } = agent;
-  const acls = await openAgentAcls({ backend: agent.backend, tokens, config, platform });
-  const { relay } = backends;
+  const { relay, isOutage } = backends;
+  const acls = await openAgentAcls({ backend: agent.backend, isOutage, tokens, config, platform });
   let startChecks = (): void => {};
   const listening = new Promise<void>((resolve) => {
     startChecks = resolve;
@@ -155,13 +151,9 @@ export async function startAgentComponents(
         resolveDnsToken: () => access.authorizer(tokens.forDns),
         listNodeNames: () => pools?.lan.members().map(({ name }) => name) ?? [],
       }),
-    backend: backends.dns,
-    cache: {
-      get: (method, request, ...rest) =>
-        readCache.get(method, applyDefaultToken(request, acl ? tokens.all.dns : ""), ...rest),
-    },
-    // The state of a migrating server may be that of the standby store.
-    local: relay === undefined ? reads && acls.guardReads(reads) : undefined,
+    backend: backends.common,
+    getToken: () => (config.access.enabled ? tokens.forDns : ""),
+    answers: backends.answers,
     members: pools?.lan,
     registrations: local,
     scope,

@@ -1,4 +1,3 @@
-import type { ReadCache } from "../../agent/discovery/index.ts";
 import {
   type DnsOptions,
   type DnsServer,
@@ -6,33 +5,20 @@ import {
   startDnsServer,
 } from "../../api/dns/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { LocalStateReader, RpcBackend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { NodeOptions } from "./options.ts";
 
-interface DnsDeps {
+interface DnsDeps
+  extends Omit<DnsOptions, "identity" | "settings" | "listenAddresses" | "platform"> {
   readonly options: NodeOptions;
-  readonly backend: RpcBackend;
-  readonly cache: Pick<ReadCache, "get">;
-  readonly local: LocalStateReader | undefined;
-  readonly members: DnsOptions["members"];
-  readonly registrations: DnsOptions["registrations"];
-  readonly outcomes: DnsOptions["outcomes"];
-  readonly explainEmptyLookup: DnsOptions["explainEmptyLookup"];
   readonly scope: Scope;
 }
 
 /** Starts the DNS server if the configuration has listen addresses for it. */
 export async function startDnsIfConfigured({
   options,
-  backend,
-  cache,
-  local,
-  members,
-  registrations,
-  outcomes,
-  explainEmptyLookup,
   scope,
+  ...sources
 }: DnsDeps): Promise<DnsServer | undefined> {
   const { config, platform } = options;
   if (config.dns.listen.length === 0) return undefined;
@@ -46,16 +32,10 @@ export async function startDnsIfConfigured({
   };
   return scope.use(
     await startDnsServer({
+      ...sources,
       identity,
       settings: getDnsSettings(config),
       listenAddresses: config.dns.listen,
-      local,
-      backend,
-      cache,
-      members,
-      registrations,
-      outcomes,
-      explainEmptyLookup,
       platform,
     }),
   );

@@ -19,6 +19,7 @@ import type {
 } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type {
+  Answers,
   MethodRequest,
   MethodResponse,
   ReadinessChecks,
@@ -196,6 +197,8 @@ export interface RunningAgent extends AsyncDisposable {
    * Like `backend`, but uses the agent token if ACLs are enabled. For the agent's own operations.
    */
   readonly ownBackend: RpcBackend;
+  /** The answers that the agent keeps for DNS. */
+  readonly answers: Answers;
   readonly id: NodeId;
   readonly name: string;
   readonly datacenter: string;

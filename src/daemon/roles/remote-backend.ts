@@ -122,7 +122,9 @@ export class RemoteBackend implements RpcBackend {
       const adjusted = isBlocking
         ? this.#withRemainingWait(request, platform.clock.now() - began)
         : { request, waitMs: 0 };
-      const id = this.#stalls.begin({ server, isBlocking: mayWait, movedAt, interrupt });
+      const id = RPC_METHODS[method].isProbed
+        ? this.#stalls.begin({ server, isBlocking: mayWait, movedAt, interrupt })
+        : undefined;
       try {
         return await this.#floor.call(method, adjusted.request, (sent) =>
           rpc.call({ address: server.address, datacenter }, method, sent, {
@@ -131,7 +133,7 @@ export class RemoteBackend implements RpcBackend {
           }),
         );
       } finally {
-        this.#stalls.end(id);
+        if (id !== undefined) this.#stalls.end(id);
       }
     });
   }

@@ -33,7 +33,10 @@ interface AgentHandleDeps extends Omit<ReloadableComponents, "interfaces"> {
 }
 
 export interface AgentHandle
-  extends Omit<RunningAgent, "backend" | "ownBackend" | "tokens" | "callers" | "pools"> {
+  extends Omit<
+    RunningAgent,
+    "backend" | "ownBackend" | "answers" | "tokens" | "callers" | "pools"
+  > {
   /** Attaches the HTTP, DNS and discovery components once they have started. */
   opened(components: AgentComponents): void;
   /** Leaves the cluster without stopping the agent. */

@@ -155,7 +155,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     own.tokens = node.tokens;
     await startBackups(options, { server, raft, hub, scope });
     autoConfigServer?.begin(node.backend, pools?.lan);
-    const serverParts = { reads: server.local, backends, security, rpc };
+    const serverParts = { backends, security, rpc };
     node.opened(await startAgentComponents(node, options, scope, serverParts));
     stopping.checkpoint();
     if (pools !== undefined)
@@ -439,6 +439,7 @@ function createRunningNode(
     hasLeftRaft: () => hasLeftRaft,
     backend: backends.common,
     ownBackend: backends.own,
+    answers: backends.answers,
     tokens: backends.tokens,
     callers: buildCallerPolicy(options, backends.common, hub.state),
     pools,

@@ -234,6 +234,9 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Acl.Login": OPEN,
   "Acl.Logout": OPEN,
   ...WORKLOAD_ACL_CHECKS,
+  // These return only the numbers of answers, whose reads were authorized.
+  "Answers.Renew": OPEN,
+  "Answers.Wait": OPEN,
   "Status.Leader": OPEN,
   "Status.LogVersion": OPEN,
   "Status.WriteMark": OPEN,

@@ -11,7 +11,6 @@ import { runAllSteps } from "../../lib/util/steps.ts";
 import {
   getCaller,
   type InstanceWithChecks,
-  type LocalQueryExecution,
   MAX_SMALL_LOOKUP_ROWS,
   type MethodRequest,
   type MethodResponse,
@@ -19,7 +18,6 @@ import {
   type PreparedQueryResult,
   type QueryExecution,
   type QuerySource,
-  type ReadMeta,
   type ResolvedPreparedQuery,
 } from "../../model/index.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
@@ -73,7 +71,8 @@ export class PreparedQueryExecutor {
     const startedAt = platform.clock.now();
     const cancel = new CallCancellation();
     onCancel?.(cancel.fire);
-    const execution = await this.#execute(request, cancel.onCancel, origin);
+    const execution =
+      this.#executeTracked(request) ?? (await this.#execute(request, cancel.onCancel, origin));
     metrics.queryExecute.observe(platform.clock.now() - startedAt);
     const { found } = execution;
     if (
@@ -156,43 +155,36 @@ export class PreparedQueryExecutor {
   }
 
   /**
-   * Executes against local, possibly stale state. Returns `undefined` if failover is needed or the
-   * service is large. Throws an error with code `not-found`.
+   * Executes a query for an agent that wants to keep the result, which it must shuffle itself. Returns
+   * `undefined` if the result is large, or depends on distances or on other datacenters.
    */
-  now(request: Request, contact: Omit<ReadMeta, "index">): LocalQueryExecution | undefined {
-    const { state, platform, settings, access } = this.#context;
+  #executeTracked(request: Request): QueryExecution | undefined {
+    const { state, settings, access, answers, raft } = this.#context;
+    const { options, source, limit } = request;
+    if (options.tracking === undefined || source.near !== "" || limit > 0) return undefined;
+    if (!this.#reads.canServe("Query.Resolve", options)) return undefined;
     const watch = new WatchSet();
     const scan = PageScan.probeRows(MAX_SMALL_LOOKUP_ROWS);
-    const { index, value } = access.guard("Query.Resolve", request, (watchSet) =>
+    const {
+      dataIndex = 0,
+      index,
+      value,
+    } = access.guard("Query.Resolve", request, (watchSet) =>
       resolveQuery(state, request, watchSet, scan),
     )(watch);
-    if (scan.next !== undefined) return undefined;
-    const { query } = value;
-    if (value.instances.length === 0 && this.#getFailoverDatacenters(query).length > 0)
+    const { query, instances } = value;
+    if (scan.next !== undefined || query.service.near !== "") return undefined;
+    const { nearestN, datacenters } = query.service.failover;
+    if (instances.length === 0 && (nearestN > 0 || (datacenters ?? []).length > 0))
       return undefined;
+    if (!answers.track(options, watch, state.queries.get(query.id).value?.token)) return undefined;
+    raft.announceCommit(state.toLogIndex(dataIndex));
     const { datacenter } = settings;
-    const needsShuffle = query.service.near === "" && request.source.near === "";
-    const instances = needsShuffle
-      ? value.instances
-      : runAllSteps(
-          orderQueryResults(value.instances, {
-            state,
-            random: platform.random,
-            query,
-            source: request.source,
-            datacenter,
-          }),
-        );
-    const found: PreparedQueryResult = {
-      service: query.service.service,
-      instances: applyLimit(instances, request.limit),
-      ttl: query.dns.ttl,
-      datacenter,
-    };
+    const epoch = state.epoch || undefined;
     return {
-      execution: { found, failovers: 0, meta: { index, ...contact } },
-      needsShuffle,
-      watch: (changed) => watch.wait(changed),
+      found: { service: query.service.service, instances, ttl: query.dns.ttl, datacenter },
+      failovers: 0,
+      meta: { index, dataIndex, epoch, ...this.#reads.contact(), isTracked: true },
     };
   }
 
@@ -217,6 +209,7 @@ export class PreparedQueryExecutor {
         minIndex: 0,
         minAppliedIndex: 0,
         floorEpoch: undefined,
+        tracking: undefined,
         filter: "",
         acceptsPages: false,
       };

@@ -94,6 +94,9 @@ export const LOCAL_HANDLERS: {
     onCancel: CancelCallbackRegistrar,
   ) => MethodResponse<M> | Promise<MethodResponse<M>>;
 } = {
+  "Answers.Renew": ({ answers }, request) => answers.renew(request),
+  "Answers.Wait": ({ answers }, request, _orchestrator, onCancel) =>
+    answers.wait(request, onCancel),
   "Catalog.Datacenters": ({ pools }) => pools.datacenters(),
   "Coordinate.Datacenters": ({ pools }) => pools.datacenterCoordinates(),
   "Event.Fire": fireEvent,

@@ -34,6 +34,17 @@ export class ReadFloor {
     return this.#floors.get(RPC_METHODS[method].readFloor ?? "")?.index ?? 0;
   }
 
+  /** Returns the floor of a group of this datacenter's data. */
+  getPosition(group: string): Floor {
+    return this.#floors.get(group) ?? NO_FLOOR;
+  }
+
+  /** Raises a group's floor to the position that a call returns, as if a read had shown it. */
+  async raise(group: string, fetchPosition: () => Promise<Floor>): Promise<void> {
+    const sent = this.getPosition(group);
+    this.#record(group, sent, await fetchPosition());
+  }
+
   /** Makes a remote call with `send`. A read carries the floor, and its result raises the floor. */
   call<Request extends object, Response>(
     method: MethodName,
@@ -61,7 +72,7 @@ export class ReadFloor {
     );
   }
 
-  #record(key: string, sent: Floor, meta: ReadMeta): void {
+  #record(key: string, sent: Floor, meta: Pick<ReadMeta, "index" | "dataIndex" | "epoch">): void {
     const { epoch, dataIndex: index = meta.index } = meta;
     const floor = this.#floors.get(key) ?? NO_FLOOR;
     // A lower index from another epoch replaces the floor only if the request carried the current
@@ -101,6 +112,7 @@ export function addFloor(options: ReadOptions, floor: Floor): ReadOptions {
     maxWaitMs: options.maxWaitMs,
     filter: options.filter,
     acceptsPages: options.acceptsPages,
+    tracking: options.tracking,
   } satisfies Record<keyof ReadOptions, unknown> as ReadOptions;
 }
 

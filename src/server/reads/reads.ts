@@ -26,7 +26,8 @@ import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { LeaderForwarder } from "../forward.ts";
 import { createAwaitingSnapshotError } from "../leader/initial-snapshot.ts";
-import type { IndexedResult, StateRead } from "../state/index.ts";
+import { READ_FLOOR_WAIT_MS } from "../limits.ts";
+import { type IndexedResult, type StateRead, WatchSet } from "../state/index.ts";
 import { createUnknownIndexError, getDataIndex } from "./bare-index.ts";
 import type { BlockingQueryManager, BlockingQueryRequirement } from "./blocking.ts";
 import { LiveServerCondition } from "./condition.ts";
@@ -42,12 +43,6 @@ import { type LargeRead, readLargeList } from "./large-reads.ts";
 import { addFloor, ReadFloor, type ReadFloors } from "./read-floor.ts";
 import type { ReadStreamLimiter } from "./read-streams.ts";
 import { ReaderFactory } from "./readers.ts";
-
-/**
- * How long a stale read waits for this server to reach the read's floor before it is forwarded. A
- * healthy follower learns of a commit within a few milliseconds.
- */
-const READ_FLOOR_WAIT_MS = 50;
 
 interface ReadRouterOptions {
   readonly forwarder: LeaderForwarder;
@@ -126,7 +121,7 @@ export class ReadRouter {
     return this.#advanceInTurn(read) as MaybeAsync<MethodResponse<M>>;
   }
 
-  /** Reports whether a caller in this process may read the state, or a cache of it, right now. */
+  /** Reports whether this server's state may answer a read right now. */
   canServe(method: ReadMethodName, options: ReadDemand["options"]): boolean {
     const read: ReadDemand = {
       options,
@@ -189,15 +184,19 @@ export class ReadRouter {
     const { method, request, options, onCancel } = read;
     const { raft, state } = this.#context;
     read.reader ??= this.#readers.create(method, request, options);
-    const result = read.result ?? this.#deps.blocking.now(options.minIndex, read.reader);
+    const watch = isTrackable(read) ? new WatchSet() : undefined;
+    const result =
+      read.result ??
+      (watch ? read.reader(watch) : this.#deps.blocking.now(options.minIndex, read.reader));
     if (result === undefined) return this.#block(read, read.reader);
     // The result raises the caller's floor, which the followers must reach even if this leader dies.
     if (options.minAppliedIndex !== undefined)
       raft.announceCommit(state.toLogIndex(result.dataIndex ?? getReportedIndex(result)));
-    if (result.next === undefined) return this.#toResponse(result);
+    const isTracked = watch !== undefined && this.#context.answers.track(options, watch);
+    const toResponse = isTracked ? this.#toTrackedResponse : this.#toResponse;
+    if (result.next === undefined) return toResponse(result);
     const name = `${method} ${getSubject(request as object)}`;
     const intern = this.#pages.open(name, (page) => page);
-    const toResponse = this.#toResponse;
     const large = { method, request, read: read.reader, intern, onCancel, toResponse };
     // The cast is safe because only paged methods set `next`.
     return readLargeList(large as LargeRead<unknown>, state, this.#deps.streams);
@@ -353,6 +352,18 @@ export class ReadRouter {
     this.#lastResponse = { value, meta: filteredByAcls ? { ...meta, filteredByAcls } : meta };
     return this.#lastResponse;
   };
+
+  readonly #toTrackedResponse = (result: IndexedResult<unknown>): Response => {
+    const { value, meta } = this.#toResponse(result);
+    return { value, meta: { ...meta, isTracked: true } };
+  };
+}
+
+/** Reports whether an agent wants to keep a result that changes only when a watch fires. */
+function isTrackable({ method, request, options }: PendingRead): boolean {
+  if (options.tracking === undefined || options.minIndex > 0) return false;
+  const { near = "" } = request as { readonly near?: string };
+  return RPC_METHODS[method].answers === "kept" && near === "";
 }
 
 /** Makes a read remember a cancellation that arrives between two of its steps. */

@@ -150,6 +150,30 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
     ),
   },
   {
+    bug: "servers send no invalidations",
+    features: ["kept-answers"],
+    caughtBy: /^kept-answers\/(age|order)/,
+    plant: (_world, { AnswerTracker }) => {
+      AnswerTracker.prototype.invalidate = () => {};
+    },
+  },
+  {
+    bug: "kept answers ignore changes of permissions",
+    features: ["kept-answers", "acls"],
+    caughtBy: /has outlasted its permissions/,
+    plant: (_world, { AnswerTracker }) => {
+      AnswerTracker.prototype.checkTokens = () => {};
+    },
+  },
+  {
+    bug: "an agent trusts its answers without a lease",
+    features: ["kept-answers", "partitions"],
+    caughtBy: /^kept-answers\/(age|order)|does not show its own change/,
+    plant: (_world, { AnswerLease }) => {
+      AnswerLease.prototype.check = () => true;
+    },
+  },
+  {
     bug: "writes are acknowledged but not applied",
     features: ["store"],
     caughtBy: /^writes\/linearizable/,

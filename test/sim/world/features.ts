@@ -3,6 +3,7 @@ import { backupsFeature } from "./backups/feature.ts";
 import { clockRatesFeature, slowTicksFeature } from "./clocks.ts";
 import { catalogFeature } from "./discovery/catalog.ts";
 import { externalChecksFeature } from "./discovery/external-checks.ts";
+import { keptAnswersFeature } from "./discovery/kept-answers.ts";
 import { lastAnswersFeature } from "./discovery/last-answers.ts";
 import { localAgentFeature } from "./discovery/local-agent.ts";
 import { registrationsFeature } from "./discovery/services.ts";
@@ -57,6 +58,7 @@ export const FEATURES: readonly Feature[] = [
   backupsFeature,
   registrationsFeature,
   externalChecksFeature,
+  keptAnswersFeature,
   ...FRONT_END_FEATURES,
   // The final checks of these features change the cluster, so they come last.
   notificationsFeature,

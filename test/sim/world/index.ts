@@ -1,5 +1,6 @@
 // The entry of the bundle. Code outside the sandbox gets these exports from `runInSandbox`.
 
+export { AnswerLease } from "../../../src/agent/answers/lease.ts";
 /** @public */
 export { Client } from "../../../src/client.ts";
 /** @public */
@@ -9,6 +10,7 @@ export { recoverStoppedServer } from "../../../src/daemon/recovery/index.ts";
 /** @public */
 export { KvorumError } from "../../../src/lib/util/errors.ts";
 export { LockDelayTracker } from "../../../src/server/locks/lock-delays.ts";
+export { AnswerTracker } from "../../../src/server/reads/answer-tracker.ts";
 /** @public */
 export { ChangeLog } from "../../../src/server/state/change-log.ts";
 /** @public */

@@ -1,16 +1,21 @@
 import dgram from "node:dgram";
 import net from "node:net";
 import dnsPacket, { type DecodedPacket, type StringAnswer } from "dns-packet";
+import { AnswerStore } from "../../../src/agent/answers/index.ts";
 import {
   type DnsOptions,
   type DnsServer,
   type DnsSettings,
   startDnsServer,
 } from "../../../src/api/dns/index.ts";
-import { createRealPlatform, type RealPlatform } from "../../../src/lib/platform/index.ts";
+import {
+  type Clock,
+  createRealPlatform,
+  type RealPlatform,
+} from "../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { InstanceWithChecks } from "../../../src/model/index.ts";
+import type { InstanceWithChecks, ReadOptions } from "../../../src/model/index.ts";
 import { ImmediateJobSupervisor } from "../job-failures.ts";
 import { sampleService } from "../samples.ts";
 
@@ -54,10 +59,34 @@ export function buildInstances(service: string, count: number): readonly Instanc
   }));
 }
 
+/** Returns a store of answers for which no server tracks any. */
+export function createUntrackedStore(clock: Clock): AnswerStore {
+  return new AnswerStore({ clock, isServer: false, isOutage: () => false, servers: undefined });
+}
+
+/** Returns a store of answers whose server never invalidates any. */
+function createTrackedStore(clock: Clock): AnswerStore {
+  const position = { index: 0 };
+  const renewal = {
+    tracker: "t",
+    sequence: 0,
+    ids: [],
+    position,
+    isCurrent: true,
+    lastContactMs: 0,
+  };
+  const call = (method: string) =>
+    (method === "Answers.Renew" ? Promise.resolve(renewal) : new Promise(() => {})) as never;
+  const servers = { backend: { call }, floor: { get: () => position, raise: async () => {} } };
+  return new AnswerStore({ clock, isServer: false, isOutage: () => false, servers });
+}
+
 /** An in-process DNS server on a free port that serves a fixed set of services. */
 export class TestDns implements AsyncDisposable {
   readonly platform: RealPlatform;
   readonly jobs = new ImmediateJobSupervisor();
+  /** What the fake server reports with each result. */
+  lastContactMs = 0;
   readonly #scope = new Scope();
   #server: DnsServer | undefined;
 
@@ -68,12 +97,9 @@ export class TestDns implements AsyncDisposable {
   static async start(
     services: Readonly<Record<string, readonly InstanceWithChecks[]>>,
     settings: Partial<DnsSettings> = {},
-    deps: Partial<
-      Pick<
-        DnsOptions,
-        "local" | "members" | "registrations" | "cache" | "clientNames" | "clientZone"
-      >
-    > = {},
+    deps: Partial<Pick<DnsOptions, "members" | "registrations" | "clientNames" | "clientZone">> & {
+      readonly isTracked?: boolean;
+    } = {},
   ): Promise<TestDns> {
     const test = new TestDns();
     let index = 0;
@@ -87,18 +113,23 @@ export class TestDns implements AsyncDisposable {
       },
       settings: { ...SETTINGS, ...settings },
       listenAddresses: ["127.0.0.1:0"],
-      local: deps.local,
+      answers: (deps.isTracked ? createTrackedStore : createUntrackedStore)(test.platform.clock),
       backend: {
         call: async (method, request) => {
           if (method !== "Health.ServiceNodes")
             throw new KvorumError("no-leader", "No cluster leader");
           const { service } = request as { readonly service: string };
-          const meta = { index: ++index, lastContactMs: 0, knownLeader: true };
+          const isTracked = (request as { options: ReadOptions }).options.tracking && true;
+          const meta = {
+            index: ++index,
+            lastContactMs: test.lastContactMs,
+            knownLeader: true,
+            isTracked,
+          };
           // Only this method is implemented.
           return { value: services[service] ?? [], meta } as never;
         },
       },
-      cache: deps.cache,
       members: deps.members,
       registrations: deps.registrations,
       ...(deps.clientZone === undefined ? {} : { clientZone: deps.clientZone }),

@@ -148,6 +148,7 @@ function packReadOptions(options: ReadOptions): Packed {
     options.filter,
     options.acceptsPages,
     options.floorEpoch,
+    options.tracking,
   ];
 }
 
@@ -164,6 +165,7 @@ function unpackReadOptions(fields: unknown): Unchecked<ReadOptions> | undefined 
     filter: fields[7],
     acceptsPages: fields[8],
     floorEpoch: fields[9],
+    tracking: fields[10],
   };
 }
 

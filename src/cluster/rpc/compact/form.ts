@@ -2,7 +2,7 @@
  * Identifies the layout of all compact forms. Increment it when any of them changes. Two agents use
  * the forms only if their hellos have the same number, and otherwise send fields by name.
  */
-export const COMPACT_FORMS_VERSION = 3;
+export const COMPACT_FORMS_VERSION = 4;
 
 /** The number that the previous release announces. An agent with a lower one is older. */
 export const PREVIOUS_FORMS_VERSION = 3;

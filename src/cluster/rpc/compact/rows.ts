@@ -31,6 +31,7 @@ type PackedMeta = Values<
     "filteredByAcls",
     "penultimateKey",
     "epoch",
+    "isTracked",
   ]
 >;
 
@@ -43,6 +44,7 @@ export function packMeta(row: ReadMeta): PackedMeta {
     row.filteredByAcls,
     row.penultimateKey,
     row.epoch,
+    row.isTracked,
   );
 }
 
@@ -52,12 +54,13 @@ export function unpackMeta(fields: PackedMeta): ReadMeta {
     lastContactMs: fields[1],
     knownLeader: fields[2],
   } satisfies AllFields<
-    Omit<ReadMeta, "dataIndex" | "filteredByAcls" | "penultimateKey" | "epoch">
+    Omit<ReadMeta, "dataIndex" | "filteredByAcls" | "penultimateKey" | "epoch" | "isTracked">
   >;
   if (fields[3] !== undefined) row.dataIndex = fields[3];
   if (fields[4] !== undefined) row.filteredByAcls = fields[4];
   if (fields[5] !== undefined) row.penultimateKey = fields[5];
   if (fields[6] !== undefined) row.epoch = fields[6];
+  if (fields[7] !== undefined) row.isTracked = fields[7];
   return row;
 }
 

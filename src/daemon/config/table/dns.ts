@@ -62,13 +62,17 @@ export const DNS_SETTINGS = {
       shown: "DNSNodeMetaTXT",
     },
   ),
-  useCache: boolSetting("dns_config.use_cache", "Serves DNS queries from the agent's cache.", {
-    reloads: true,
-    shown: "DNSUseCache",
-  }),
+  useCache: boolSetting(
+    "dns_config.use_cache",
+    "Briefly reuses the answers whose changes no server reports, such as those of another datacenter.",
+    {
+      reloads: true,
+      shown: "DNSUseCache",
+    },
+  ),
   cacheMaxAgeMs: durationSetting(
     "dns_config.cache_max_age",
-    "Maximum age of a cached result when `use_cache` is enabled.",
+    "With `use_cache`, how long such an answer is reused (1 s if unset), and the maximum age of a last answer.",
     {
       reloads: true,
       shown: "DNSCacheMaxAge",

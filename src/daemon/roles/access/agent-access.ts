@@ -1,7 +1,14 @@
 import type { AgentAclService } from "../../../api/consul/index.ts";
 import { type Clock, TimeSlicer, waitAtMost } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import { LruCache } from "../../../lib/util/collections/lru-cache.ts";
-import { getErrorMessage, KvorumError, UNCHECKED_TOKEN_DETAIL } from "../../../lib/util/errors.ts";
+import {
+  getErrorMessage,
+  KvorumError,
+  NoLeaderError,
+  UNCHECKED_TOKEN_DETAIL,
+} from "../../../lib/util/errors.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
 import {
   ALLOW_ALL,
@@ -25,6 +32,9 @@ const MAX_CACHED_TOKENS = 10_000;
  */
 const AGENT_TOKEN_RESOLVE_TIMEOUT_MS = 1_000;
 
+/** How often a request that waits for its token's permissions looks whether the servers are down. */
+const OUTAGE_POLL_MS = 100;
+
 interface CachedToken {
   readonly at: number;
   readonly expiresAt: number | undefined;
@@ -45,6 +55,8 @@ export interface AgentAclResolverOptions {
    * instead of using the cache.
    */
   readonly isServer: boolean;
+  /** Reports whether all servers are known to be silent, or to have no leader. */
+  readonly isOutage: () => boolean;
 }
 
 /**
@@ -54,6 +66,10 @@ export interface AgentAclResolverOptions {
 export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
   readonly #options: AgentAclResolverOptions;
   readonly #cache = new LruCache<string, CachedToken>(MAX_CACHED_TOKENS);
+  /** The calls that clients have stopped waiting for, by token. Bounded by `MAX_CACHED_TOKENS`. */
+  readonly #abandoned = new Set<string>();
+  /** Whether the last call to end has found no server that could answer it. */
+  #hasFailed = false;
   readonly #authorizers: AuthorizerFactory;
   readonly #master: Authorizer;
   /**
@@ -101,16 +117,10 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
     )
       return cached.authorizer;
     try {
-      return await this.#resolveToken(token);
+      return await this.#resolveUnlessOutage(token, cached);
     } catch (error) {
       // The down policy must not admit a token that a server has looked for and not found.
-      const isUnknown =
-        error instanceof KvorumError &&
-        (error.code === "permission-denied" || error.detail === UNCHECKED_TOKEN_DETAIL);
-      if (isUnknown) {
-        this.#cache.delete(token);
-        throw error;
-      }
+      if (isUnknownTokenError(error)) throw error;
       const isCallersToken = !["", ANONYMOUS_SECRET].includes(token) && !tokens.isOwn(token);
       const usesCache = config.downPolicy !== "allow" && config.downPolicy !== "deny";
       if (isCallersToken && usesCache && cached === undefined)
@@ -192,6 +202,43 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
     return { isPersisted: tokenFile !== undefined };
   }
 
+  /**
+   * Asks the servers, but does not wait for those that are known to be down. An election also looks
+   * like an outage, so a request that the down policy would refuse waits until one call has failed.
+   */
+  async #resolveUnlessOutage(token: string, cached: CachedToken | undefined): Promise<Authorizer> {
+    const { clock, isOutage, isServer, config } = this.#options;
+    if (isServer) return this.#resolveAndRecord(token);
+    const isCovered = cached !== undefined && config.downPolicy !== "deny";
+    const mayGiveUp = (): boolean => isOutage() && (isCovered || this.#hasFailed);
+    const isAsked = this.#abandoned.has(token) || this.#abandoned.size >= MAX_CACHED_TOKENS;
+    if (isAsked && mayGiveUp()) throw new NoLeaderError();
+    const resolving = this.#resolveAndRecord(token);
+    while (!mayGiveUp()) {
+      const authorizer = await waitAtMost(clock, OUTAGE_POLL_MS, resolving);
+      if (authorizer !== undefined) return authorizer;
+    }
+    // The call goes on, so that the end of the outage is noticed and the cache is renewed.
+    this.#abandoned.add(token);
+    runInBackground(
+      resolving.finally(() => this.#abandoned.delete(token)),
+      crashOnBug,
+    );
+    throw new NoLeaderError();
+  }
+
+  async #resolveAndRecord(token: string): Promise<Authorizer> {
+    try {
+      const authorizer = await this.#resolveToken(token);
+      this.#hasFailed = false;
+      return authorizer;
+    } catch (error) {
+      this.#hasFailed = !isUnknownTokenError(error);
+      if (!this.#hasFailed) this.#cache.delete(token);
+      throw error;
+    }
+  }
+
   async #resolveToken(token: string): Promise<Authorizer> {
     const { backend, datacenter, clock, isServer } = this.#options;
     const consistency = isServer ? "stale" : "default";
@@ -214,6 +261,13 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
   #isExpired({ expiresAt }: CachedToken): boolean {
     return expiresAt !== undefined && expiresAt <= this.#options.clock.wall();
   }
+}
+
+function isUnknownTokenError(error: unknown): boolean {
+  return (
+    error instanceof KvorumError &&
+    (error.code === "permission-denied" || error.detail === UNCHECKED_TOKEN_DETAIL)
+  );
 }
 
 /** The token names of Consul's `agent/token` API, including those from before 1.4. */

@@ -1,10 +1,9 @@
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import type { LocalStateReader, RpcBackend } from "../../../model/index.ts";
+import type { RpcBackend } from "../../../model/index.ts";
 import type { AgentTokens, RuntimeConfig } from "../../config/index.ts";
 import type { NodePlatform } from "../options.ts";
 import { AgentAclResolver } from "./agent-access.ts";
-import { applyDefaultToken } from "./default-token.ts";
 import { TokenFile } from "./token-file.ts";
 import type { AgentTokenStore } from "./tokens.ts";
 
@@ -14,11 +13,11 @@ interface AgentAcls {
   readonly access: AgentAclResolver | undefined;
   /** Applies the tokens of a reloaded configuration. */
   reloadTokens(configured: AgentTokens): Promise<void>;
-  guardReads(reads: LocalStateReader): LocalStateReader;
 }
 
 interface AgentAclsDeps {
   readonly backend: RpcBackend;
+  readonly isOutage: () => boolean;
   readonly tokens: AgentTokenStore;
   readonly config: RuntimeConfig;
   readonly platform: NodePlatform;
@@ -27,13 +26,13 @@ interface AgentAclsDeps {
 /** Loads the agent's persisted tokens into `tokens`, and creates its ACL checks. */
 export async function openAgentAcls({
   backend,
+  isOutage,
   tokens,
   config,
   platform,
 }: AgentAclsDeps): Promise<AgentAcls> {
   const { access, datacenter, nodeName, server, dataDir } = config;
-  if (!access.enabled)
-    return { access: undefined, reloadTokens: async () => {}, guardReads: (reads) => reads };
+  if (!access.enabled) return { access: undefined, reloadTokens: async () => {} };
   const isPersistent = access.persistTokens && dataDir !== "";
   const tokenFile = isPersistent ? new TokenFile(platform.files, dataDir) : undefined;
   // The file must forget a token that the configuration has replaced, or an edit could revive it.
@@ -55,18 +54,12 @@ export async function openAgentAcls({
       datacenter,
       nodeName,
       isServer: server,
+      isOutage,
     }),
     async reloadTokens(configured) {
       const before = tokens.listStored();
       tokens.configure(configured);
       if (!deepEqual(tokens.listStored(), before)) await saveTokens();
     },
-    guardReads: ({ read, execute, contact, canServeCatalog }) => ({
-      read: (method, request) => read(method, applyDefaultToken(request, tokens.forDns)),
-      execute: (request) => execute(applyDefaultToken(request, tokens.forDns)),
-      contact,
-      canServeCatalog,
-      isGuarded: true,
-    }),
   };
 }

@@ -234,6 +234,8 @@ export const PEER_AUTHORIZATION_RULES: {
   "Notify.SetSilence": createAdminOnlyRule,
   "Notify.DeleteSilence": createAdminOnlyRule,
 
+  "Answers.Renew": open,
+  "Answers.Wait": open,
   "Status.Leader": open,
   "Status.LogVersion": open,
   "Status.WriteMark": open,

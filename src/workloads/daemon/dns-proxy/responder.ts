@@ -33,8 +33,6 @@ export class RelayingResponder {
       listenAddresses: [],
       clientNames: this.#table.names,
       clientZone: createEndpointZone(scope, this.#table.endpointNames),
-      local: undefined,
-      cache: undefined,
       backend: { call: () => Promise.reject(new KvorumError("unavailable", "the agent is down")) },
     });
   }

@@ -1,11 +1,7 @@
 import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { type DnsOptions, type DnsServer, startDnsServer } from "../../../api/dns/index.ts";
-import {
-  type RunningClient,
-  type RunningServer,
-  withDefaultToken,
-} from "../../../daemon/roles/index.ts";
+import type { RunningClient, RunningServer } from "../../../daemon/roles/index.ts";
 import type { FileSystem, Logger, Platform } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
@@ -40,8 +36,7 @@ export async function startContainerDns(
   scope: Scope,
   { agent, overlay, traffic, environment, dataDir, platform, logger }: ContainerDnsOptions,
 ): Promise<readonly string[] | undefined> {
-  const { config, tokens } = agent;
-  const backend = withDefaultToken(agent.backend, () => tokens.forDns);
+  const { config, tokens, backend } = agent;
   const { domain, altDomain, translateWanAddrs } = config.dns;
   const servers = await readNameServers(platform.files);
   const reachable = servers.filter((server) => !isLoopback(server));
@@ -61,8 +56,8 @@ export async function startContainerDns(
     listenOn: overlay.network,
     clientNames: traffic.names,
     clientZone: createEndpointZone(scope, traffic.endpointNames),
-    local: undefined,
-    cache: undefined,
+    answers: agent.answers,
+    getToken: () => (config.access.enabled ? tokens.forDns : ""),
     members: agent.pools?.lan,
     registrations: agent.local,
     backend,

@@ -16,6 +16,8 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Kubernetes.Allowed",
   "Kubelet.Enabled",
   "Stream.Close",
+  "Answers.Renew",
+  "Answers.Wait",
   "Status.Leader",
   "Status.LogVersion",
   "Status.WriteMark",

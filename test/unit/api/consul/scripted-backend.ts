@@ -105,6 +105,15 @@ const rejectAsNotFound = () => ({ error: { code: "not-found", message: "not foun
 
 /** A default response for every method, so that every route returns data. */
 const DEFAULTS: Required<Script> = {
+  "Answers.Renew": () => ({
+    tracker: "",
+    sequence: 0,
+    ids: [],
+    position: { index: 1 },
+    isCurrent: true,
+    lastContactMs: 0,
+  }),
+  "Answers.Wait": () => undefined,
   "KV.Apply": () => true,
   "KV.Lifetime": () => undefined,
   "ConfigEntry.Apply": () => true,

@@ -54,17 +54,8 @@ describe("buildResponseCacheKey", () => {
 
 describe("DNS queries with randomized case (0x20)", () => {
   it("preserves the case of the question and owner name while serving mostly from the cache", async () => {
-    const local = {
-      read: () => ({
-        value: buildInstances("web", 1) as never,
-        meta: { index: 1, lastContactMs: 0, knownLeader: true },
-        watch: () => ({ [Symbol.dispose]() {} }),
-      }),
-      canServeCatalog: () => true,
-      contact: () => ({ lastContactMs: 0, knownLeader: true }),
-      execute: () => undefined,
-    };
-    await using dns = await TestDns.start({}, {}, { local });
+    const web = buildInstances("web", 1);
+    await using dns = await TestDns.start({ web }, {}, { isTracked: true });
     const plain = await exchangeUdp("127.0.0.1", dns.port, encodeTestQuery("A web.service.consul"));
     for (let bits = 1; bits <= 64; bits++) {
       const name = [..."web.service.consul"]

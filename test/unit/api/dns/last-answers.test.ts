@@ -1,53 +1,60 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { MAX_ANSWER_BYTES } from "../../../../src/agent/answers/limits.ts";
 import type { DnsSettings } from "../../../../src/api/dns/index.ts";
-import { LastAnswers } from "../../../../src/api/dns/last-answers.ts";
-import {
-  LAST_ANSWER_DELAY_MS,
-  MAX_LAST_ANSWER_AGE_MS,
-  MAX_LAST_ANSWER_BYTES,
-} from "../../../../src/api/dns/limits.ts";
-import type { FetchedLookup } from "../../../../src/api/dns/lookups.ts";
+import { LAST_ANSWER_DELAY_MS, MAX_LAST_ANSWER_AGE_MS } from "../../../../src/api/dns/limits.ts";
+import { LookupResolver } from "../../../../src/api/dns/lookup-resolver.ts";
 import { ResponseDependencyTracker } from "../../../../src/api/dns/response-dependencies.ts";
 import { type ErrorCode, KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { InstanceWithChecks } from "../../../../src/model/index.ts";
 import { queryDns } from "../../../support/dns/client.ts";
-import { buildInstances, SETTINGS, TestDns } from "../../../support/dns/servers.ts";
+import {
+  buildInstances,
+  createUntrackedStore,
+  SETTINGS,
+  TestDns,
+} from "../../../support/dns/servers.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
-/** Returns a result whose index is its number of instances. */
-function buildResult(count: number, lastContactMs = 0): FetchedLookup {
-  const meta = { index: count, lastContactMs, knownLeader: true };
-  return { found: { kind: "instances", instances: buildInstances("web", count) }, meta };
+/** Returns a response whose index is its number of instances. */
+function buildResult(count: number, lastContactMs = 0, knownLeader = true) {
+  return {
+    value: buildInstances("web", count),
+    meta: { index: count, lastContactMs, knownLeader },
+  };
 }
+type Response = ReturnType<typeof buildResult>;
 
 function setUp(changes: Partial<DnsSettings> = {}, datacenter = "dc1") {
   const clock = new ManualClock();
   const dead = new Set<string>();
   const members = { member: (name: string) => ({ status: dead.has(name) ? "failed" : "alive" }) };
-  const answers = new LastAnswers({
-    clock,
-    datacenter: "dc1",
-    nodeName: "self",
-    registrations: undefined,
+  const servers = { response: undefined as Response | Promise<Response> | undefined };
+  const call = async () => {
+    return servers.response ?? Promise.reject(new KvorumError("no-leader", "failed"));
+  };
+  const counter = { add() {} };
+  const resolver = new LookupResolver({
+    identity: { datacenter: "dc1", nodeName: "self" },
+    backend: { call },
+    getToken: () => "",
+    answers: createUntrackedStore(clock),
     members,
-    served: { add() {} },
-  });
+    metrics: { lastAnswers: counter, staleQueries: counter },
+    logger: { warn() {} },
+    clock,
+  } as never);
   const settings = { ...SETTINGS, ...changes };
   /** Counts the instances in the answer. Without a response, the servers fail. */
-  const count = async (response?: FetchedLookup | Promise<FetchedLookup>, key = "web") => {
-    const sources = new ResponseDependencyTracker();
-    const found = await answers.find({
-      key,
-      datacenter,
-      settings,
-      sources,
-      fetch: async () => response,
-    });
+  const count = async (response?: Response | Promise<Response>, service = "web") => {
+    servers.response = response;
+    const lookup = { kind: "instances", service, tag: "", connect: false, datacenter } as const;
+    const found = await resolver.find(lookup, settings, new ResponseDependencyTracker());
     return found.kind === "instances" ? found.instances.length : found.kind;
   };
   const respondAt = (ms: number, instances: number) =>
-    new Promise<FetchedLookup>((resolve) => clock.after(ms, () => resolve(buildResult(instances))));
+    new Promise<Response>((resolve) => clock.after(ms, () => resolve(buildResult(instances))));
   return { clock, dead, count, respondAt };
 }
 
@@ -82,11 +89,12 @@ describe("last DNS answers", () => {
 
   it("are not replaced by an older response that arrives later", async () => {
     const { clock, count, respondAt } = setUp();
-    const older = count(respondAt(20, 1));
-    clock.advanceTo(10);
+    const older = count(respondAt(2_000, 1));
+    clock.advanceTo(1_000);
     await count(buildResult(2));
-    clock.advanceTo(20);
+    clock.advanceTo(2_000);
     await older;
+    await setImmediate();
     assert.equal(await count(), 2);
   });
 
@@ -121,9 +129,31 @@ describe("last DNS answers", () => {
     }
   });
 
+  it("omit dead nodes from the answer of a server without a leader too", async () => {
+    const { dead, count } = setUp();
+    dead.add("node-0");
+    assert.equal(await count(buildResult(2)), 2);
+    assert.equal(await count(buildResult(2, 0, false)), 1);
+    assert.equal(await count(buildResult(2, 6_000)), 1);
+  });
+
+  for (const [settings, reuseMs] of [
+    [{}, 0],
+    [{ useCache: true }, 1_000],
+    [{ useCache: true, cacheMaxAgeMs: 7_000 }, 7_000],
+  ] as const)
+    it(`are reused for ${reuseMs} ms for another datacenter with ${JSON.stringify(settings)}`, async () => {
+      const { clock, count } = setUp(settings, "dc2");
+      await count(buildResult(1));
+      clock.advanceTo(Math.max(0, reuseMs - 1));
+      assert.equal(await count(buildResult(2)), reuseMs > 0 ? 1 : 2);
+      clock.advanceTo(reuseMs);
+      assert.equal(await count(buildResult(3)), 3);
+    });
+
   it("are evicted by size, but not by empty answers", async () => {
     const { count } = setUp();
-    const hugeKey = "x".repeat(MAX_LAST_ANSWER_BYTES);
+    const hugeKey = "x".repeat(MAX_ANSWER_BYTES.dns / 2);
     await count(buildResult(2));
     await count(buildResult(0), hugeKey);
     assert.equal(await count(), 2);

@@ -8,18 +8,7 @@ const FIRST_ADDRESS_END = 12 + 24 + 15;
 
 it("puts every instance first about equally often in a burst of cached DNS queries [slow]", async () => {
   const instances = buildInstances("web", 30);
-  const contact = { lastContactMs: 0, knownLeader: true };
-  const local = {
-    read: () => ({
-      value: instances as never,
-      meta: { index: 1, ...contact },
-      watch: () => ({ [Symbol.dispose]() {} }),
-    }),
-    canServeCatalog: () => true,
-    contact: () => contact,
-    execute: () => undefined,
-  };
-  await using dns = await TestDns.start({}, {}, { local });
+  await using dns = await TestDns.start({ web: instances }, {}, { isTracked: true });
   const counts = instances.map(() => 0);
   for (let query = 0; query < 600; query++) {
     const bytes = await exchangeUdp("127.0.0.1", dns.port, encodeTestQuery("A web.service.consul"));

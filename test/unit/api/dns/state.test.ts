@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { SharedLookups } from "../../../../src/api/dns/shared-lookups.ts";
 import type { RunningServer } from "../../../../src/daemon/roles/index.ts";
 import { MAX_SMALL_LOOKUP_ROWS } from "../../../../src/model/index.ts";
 import { queryDns, type TestDnsResponse } from "../../../support/dns/client.ts";
@@ -99,6 +98,16 @@ describe("DNS backed by server state", () => {
     );
   });
 
+  it("serves repeated queries from its cache of responses", async (t) => {
+    await using cluster = await TestCluster.start(1, { dns: DNS });
+    const node = cluster.nodes[0] ?? assert.fail();
+    await registerWeb(node, "n1", "10.0.0.1");
+    const { mock } = t.mock.method(node.answers, "find");
+    for (let round = 0; round < 100; round++)
+      assert.equal((await query(node, "A web.service.consul"))?.answer.length, 1);
+    assert.ok(mock.callCount() < 50, `${mock.callCount()} lookups`);
+  });
+
   it("keeps the reverse index of a large catalog until an address changes [slow]", async (t) => {
     await using cluster = await TestCluster.start(1, { dns: DNS });
     const node = cluster.nodes[0] ?? assert.fail();
@@ -106,8 +115,8 @@ describe("DNS backed by server state", () => {
     await Promise.all(numbers.map((n) => registerWeb(node, `n${n}`, `10.0.${n >> 8}.${n & 255}`)));
     const lookUp = async (name: string) =>
       (await query(node, `PTR ${name}.in-addr.arpa`))?.answer[0]?.split(" ").at(-1);
-    const { mock } = t.mock.method(SharedLookups.prototype, "get");
-    await until("a lookup needs no shared read", async () => {
+    const { mock } = t.mock.method(node.answers, "refresh");
+    await until("a lookup needs no read", async () => {
       mock.resetCalls();
       assert.equal(await lookUp("2.0.0.10"), "n2.node.dc1.consul");
       return mock.callCount() === 0;

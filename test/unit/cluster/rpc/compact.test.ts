@@ -20,9 +20,11 @@ const named = (fields: string) => Object.fromEntries(fields.split(" ").map((name
 const send = (value: unknown) => decodeMsgpack(encodeMsgpack(value)) as never;
 
 const options = named(
-  "datacenter token consistency maxStaleMs minIndex minAppliedIndex maxWaitMs filter acceptsPages floorEpoch",
+  "datacenter token consistency maxStaleMs minIndex minAppliedIndex maxWaitMs filter acceptsPages floorEpoch tracking",
 );
-const meta = named("index dataIndex lastContactMs knownLeader filteredByAcls penultimateKey epoch");
+const meta = named(
+  "index dataIndex lastContactMs knownLeader filteredByAcls penultimateKey epoch isTracked",
+);
 const entry = named("key value flags lockIndex session createIndex modifyIndex");
 const instance = {
   node: named("id node address datacenter taggedAddresses meta createIndex modifyIndex"),
@@ -136,7 +138,7 @@ describe("compact forms", () => {
     ]);
     const layout = encodeMsgpack([calls, RAFT_MESSAGES.map(packRaftMessage)]);
     const hash = createHash("sha256").update(layout).digest("hex").slice(0, 12);
-    assert.deepEqual([COMPACT_FORMS_VERSION, hash], [3, "bf4cfadcb198"]);
+    assert.deepEqual([COMPACT_FORMS_VERSION, hash], [4, "03395cdbd9af"]);
   });
 
   it("are used only with a peer that has the same ones", () => {

@@ -50,6 +50,7 @@ function createAccess(
     datacenter: "dc1",
     nodeName: "n1",
     isServer: false,
+    isOutage: () => false,
   };
   return { clock, access: new AgentAclResolver(parts as unknown as AgentAclResolverOptions) };
 }

@@ -176,6 +176,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
 
 /** The other read-only RPC methods, by the reason that they are not paged. */
 export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
+  "bounded by the answers that a server tracks for one agent": ["Answers.Renew", "Answers.Wait"],
   "returns one object": [
     "KV.Get",
     "KV.Lifetime",

@@ -10,7 +10,6 @@ import { AclEnforcer } from "../../../../src/server/access/access.ts";
 import { ACL_DISABLED_SETTINGS } from "../../../../src/server/access/tokens.ts";
 import type { ForwardedCall } from "../../../../src/server/forward.ts";
 import type { ReadOrigin } from "../../../../src/server/reads/decide.ts";
-import { createLocalStateReader } from "../../../../src/server/reads/local-reads.ts";
 import { ReadRouter } from "../../../../src/server/reads/reads.ts";
 import { StateStore } from "../../../../src/server/state/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -63,11 +62,10 @@ function createServer(t: TestContext, role: "leader" | "follower") {
     run: (sent: ForwardedCall<unknown>) => sent.runOnLeader({} as never, () => {}),
   };
   const router = new ReadRouter(context as never, { blocking, forwarder } as never);
-  const local = createLocalStateReader(context, router, { now: () => ({}) } as never);
   const key = utf8ToByteString("k");
   const get = async (options: Partial<ReadOptions>, origin: ReadOrigin = "local") =>
     router.handleRead("KV.Get", { key, options: { ...READ, ...options } }, undefined, origin);
-  return { ...context, clock, status, forwarded, change, blocking, router, local, get };
+  return { ...context, clock, status, forwarded, change, blocking, router, get };
 }
 
 type Server = ReturnType<typeof createServer>;
@@ -150,13 +148,10 @@ describe("consecutive responses", () => {
   });
 });
 
-describe("local reads for DNS", () => {
+describe("stale reads that never wait", () => {
   const request = { nodeMeta: {}, near: "", options: { ...STALE, maxStaleMs: 100 } };
-  const tryReads = ({ local }: Server): readonly boolean[] => [
-    local.canServeCatalog(100),
-    local.read("Catalog.Nodes", request) !== undefined,
-    local.execute(request as never) !== undefined,
-  ];
+  const canServe = ({ router }: Server): boolean =>
+    router.canServe("Query.Resolve", request.options);
   const faults: Record<string, (server: Server) => unknown> = {
     "replays its log": ({ status }) => Object.assign(status, { appliedIndex: 9 }),
     "catches up after joining": ({ status }) => Object.assign(status, { catchUpIndex: 11 }),
@@ -171,25 +166,25 @@ describe("local reads for DNS", () => {
   };
 
   it("are served by a follower that has caught up", (t) => {
-    assert.deepEqual(tryReads(createServer(t, "follower")), [true, true, true]);
+    assert.equal(canServe(createServer(t, "follower")), true);
   });
 
   for (const [name, apply] of Object.entries(faults))
     it(`are declined by a server that ${name}`, async (t) => {
       const server = createServer(t, "follower");
       await apply(server);
-      assert.deepEqual(tryReads(server), [false, false, false]);
+      assert.equal(canServe(server), false);
     });
 
   it("use the last snapshot without a leader, but never an empty store", (t) => {
     const server = createServer(t, "follower");
     server.leadership.view.leader = undefined;
     server.status.appliedIndex = 0;
-    assert.equal(server.local.canServeCatalog(100), false);
+    assert.equal(canServe(server), false);
     server.status.appliedIndex = 9;
-    assert.deepEqual(tryReads(server), [true, true, true]);
+    assert.equal(canServe(server), true);
     t.mock.method(server.access.tokens, "isUnknown", () => true);
-    assert.deepEqual(tryReads(server), [false, false, false]);
+    assert.equal(canServe(server), false);
   });
 });
 
@@ -229,13 +224,5 @@ describe("the condition of a server", () => {
     const { raft, get } = createServer(t, "follower");
     raft.fault = { kind: "replaced", cause: "recovery" };
     await assert.rejects(get({}), /recovered without this server/);
-  });
-
-  it("falls back to an RPC if a local read's token is unknown or not compiled", (t) => {
-    for (const method of ["lacksToken", "prepare"] as const) {
-      const { access, local } = createServer(t, "follower");
-      Object.assign(access, { [method]: () => true });
-      assert.equal(local.read("Internal.Services", { options: STALE }), undefined);
-    }
   });
 });

@@ -136,6 +136,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Status.Server",
     "Status.CheckReplica",
   ],
+  "about the agent's own earlier reads": ["Answers.Renew", "Answers.Wait"],
   "compared in ../changes.test.ts": ["Kubernetes.List", "Kubernetes.Changes"],
   "needs write access to the whole prefix": ["History.Changes", "History.Undo"],
   "about logs, and not about the store": ["Internal.Warnings"],

@@ -1,0 +1,168 @@
+// Turns DNS lookups into reads of the servers, in the form that the agent's store of answers takes.
+import { type Clock, runPageSteps } from "../../lib/platform/index.ts";
+import { assertNever } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import { runAllSteps } from "../../lib/util/steps.ts";
+import {
+  type FetchedAnswer,
+  MAX_SMALL_LOOKUP_ROWS,
+  type Question,
+  type ReadOptions,
+} from "../../model/index.ts";
+import type { DnsRpcBackend } from "./interfaces.ts";
+import { DEFAULT_CACHE_MAX_AGE_MS } from "./limits.ts";
+import { countRows, type LookupResult, type NamedLookup } from "./lookups.ts";
+import { buildReverseLookupIndex, type ReverseLookupIndex } from "./reverse-index.ts";
+import type { DnsIdentity, DnsSettings } from "./settings.ts";
+
+export interface QuestionContext {
+  readonly identity: DnsIdentity;
+  readonly backend: DnsRpcBackend;
+  readonly clock: Clock;
+  /** Returns the ACL token for DNS, or "" if there is none. */
+  readonly getToken: () => string;
+  /** Called when a lookup names a datacenter that does not exist. */
+  readonly onUnknownDatacenter: (datacenter: string, error: KvorumError) => void;
+}
+
+/** The tables in which a reverse lookup searches, in this order. */
+export const ADDRESS_TABLES = ["nodes", "services"] as const;
+
+export function buildLookupQuestion(
+  lookup: NamedLookup,
+  settings: DnsSettings,
+  context: QuestionContext,
+): Question<LookupResult> {
+  const isLocal = lookup.datacenter === context.identity.datacenter;
+  const subject = lookup.kind === "instances" ? getServiceKey(lookup) : undefined;
+  const token = context.getToken();
+  return {
+    asker: "dns",
+    key: getLookupKey(lookup),
+    token,
+    subject,
+    maxStaleMs: settings.maxStaleMs,
+    reuseMs: settings.useCache && (!isLocal || lookup.kind === "query") ? getReuseMs(settings) : 0,
+    async fetch(tracking) {
+      const options = buildReadOptions(lookup.datacenter, token, settings, tracking);
+      const { value, meta } = await readLookup(lookup, options, context).catch((error: unknown) =>
+        toEmptyResult(lookup, error, context),
+      );
+      return { value, meta, rows: countRows(value) };
+    },
+  };
+}
+
+/** Asks for all addresses of a table, from which any reverse lookup can then be answered. */
+export function buildAddressQuestion(
+  table: (typeof ADDRESS_TABLES)[number],
+  settings: DnsSettings,
+  { identity, backend, clock, getToken }: QuestionContext,
+): Question<ReverseLookupIndex> {
+  const token = getToken();
+  return {
+    asker: "dns",
+    key: `addresses\n${table}`,
+    token,
+    maxStaleMs: settings.maxStaleMs,
+    reuseMs: 0,
+    async fetch(tracking) {
+      const options = buildReadOptions(identity.datacenter, token, settings, tracking);
+      const nodes =
+        table === "nodes"
+          ? await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options })
+          : undefined;
+      const instances = nodes ? undefined : await backend.call("Internal.Services", { options });
+      const steps = buildReverseLookupIndex(nodes?.value ?? [], instances?.value ?? [], identity);
+      const rows = (nodes ?? instances)?.value.length ?? 0;
+      const isSmall = rows <= MAX_SMALL_LOOKUP_ROWS;
+      const value = isSmall ? runAllSteps(steps) : await runPageSteps(clock, steps);
+      return { value, rows, meta: (nodes ?? instances)?.meta };
+    },
+  };
+}
+
+/** Returns the key of a service without a tag. The key with a tag continues with that tag. */
+export function getServiceKey(lookup: Extract<NamedLookup, { kind: "instances" }>): string {
+  return `${lookup.connect ? "connect" : "service"}\n${lookup.datacenter}\n${lookup.service}\n`;
+}
+
+/** The separator is safe because names cannot contain an unescaped newline. */
+function getLookupKey(lookup: NamedLookup): string {
+  switch (lookup.kind) {
+    case "node":
+      return `node\n${lookup.datacenter}\n${lookup.node}`;
+    case "query":
+      return `query\n${lookup.datacenter}\n${lookup.clientIp}\n${lookup.query}`;
+    case "instances":
+      return getServiceKey(lookup) + lookup.tag;
+    default:
+      return assertNever(lookup);
+  }
+}
+
+type LookupRead = Omit<FetchedAnswer<LookupResult>, "rows">;
+
+async function readLookup(
+  lookup: NamedLookup,
+  options: ReadOptions,
+  { backend, identity }: QuestionContext,
+): Promise<LookupRead> {
+  switch (lookup.kind) {
+    case "node": {
+      const request = { node: lookup.node, options };
+      const { value, meta } = await backend.call("Catalog.NodeServices", request);
+      return { value: { kind: "node", node: value?.node }, meta };
+    }
+    case "instances": {
+      const { service, tag, connect } = lookup;
+      const tags = tag === "" ? [] : [tag];
+      const request = { service, connect, tags, nodeMeta: {}, near: "", options };
+      const { value, meta } = await backend.call("Health.ServiceNodes", request);
+      return { value: { kind: "instances", instances: value }, meta };
+    }
+    case "query": {
+      const { nodeName: agent, datacenter } = identity;
+      const source = { near: "", ip: lookup.clientIp, agent, datacenter };
+      const request = { idOrName: lookup.query, connect: false, limit: 0, source, options };
+      const { found, meta } = await backend.call("Query.Execute", request);
+      // A server tracks only the results that have no order.
+      return { value: { kind: "query", found, needsShuffle: meta.isTracked === true }, meta };
+    }
+    default:
+      return assertNever(lookup);
+  }
+}
+
+/** Returns the result for an unknown datacenter or prepared query, and rethrows other errors. */
+function toEmptyResult(lookup: NamedLookup, error: unknown, context: QuestionContext): LookupRead {
+  if (!(error instanceof KvorumError)) throw error;
+  if (error.code === "unknown-datacenter") context.onUnknownDatacenter(lookup.datacenter, error);
+  else if (error.code !== "not-found" || lookup.kind !== "query") throw error;
+  if (lookup.kind === "node") return { value: { kind: "node", node: undefined } };
+  if (lookup.kind === "instances") return { value: { kind: "instances", instances: [] } };
+  return { value: { kind: "query", found: undefined, needsShuffle: false } };
+}
+
+function getReuseMs({ cacheMaxAgeMs, maxStaleMs }: DnsSettings): number {
+  return Math.min(cacheMaxAgeMs || DEFAULT_CACHE_MAX_AGE_MS, maxStaleMs);
+}
+
+function buildReadOptions(
+  datacenter: string,
+  token: string,
+  { allowStale, maxStaleMs }: DnsSettings,
+  tracking: ReadOptions["tracking"],
+): ReadOptions {
+  const consistency = allowStale ? "stale" : "default";
+  return {
+    datacenter,
+    token,
+    consistency,
+    maxStaleMs,
+    minIndex: 0,
+    maxWaitMs: 0,
+    filter: "",
+    tracking,
+  };
+}

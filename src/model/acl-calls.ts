@@ -87,6 +87,8 @@ export type AclWriteRequest =
 export interface ResolvedTokenPermissions {
   /** The token's public ID. */
   readonly accessorId: string;
+  /** See `getTokenName`. Servers of 0.8.0 omit it. */
+  readonly tokenName?: string | undefined;
   readonly isManagement: boolean;
   /**
    * The rules of the token's policies, plus any rules embedded in the token. Includes only rules
@@ -111,4 +113,13 @@ export interface AclReplicationStatus {
   readonly indexes: { readonly policies: number; readonly roles: number; readonly tokens: number };
   readonly lastSuccess: number;
   readonly lastError: number;
+}
+
+/** Returns the token, policy or role that a write replaces. Its ID is empty if it is new. */
+export function findAclWriteTarget(
+  input: AclWriteRequest,
+): { readonly table: AclTable; readonly id: string } | undefined {
+  if (input.kind === "token") return { table: "aclTokens", id: input.token.accessorId };
+  if (input.kind === "policy") return { table: "aclPolicies", id: input.policy.id };
+  return input.kind === "role" ? { table: "aclRoles", id: input.role.id } : undefined;
 }

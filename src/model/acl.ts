@@ -77,6 +77,8 @@ export interface AclTokenRow extends ObjectRow, AclPermissions, ImportedAclRow {
    * deletes the token.
    */
   readonly swarmNode?: string;
+  /** Who logged in to get this token, such as an email address. */
+  readonly loginIdentity?: string;
 }
 
 export interface AclPolicyRow extends ObjectRow, ImportedAclRow {
@@ -133,3 +135,22 @@ export const READ_ONLY_POLICY_ID = "00000000-0000-0000-0000-000000000002";
 export const ANONYMOUS_TOKEN_ID = "00000000-0000-0000-0000-000000000002";
 /** Secret of the anonymous token, which applies to requests without a token. */
 export const ANONYMOUS_SECRET = "anonymous";
+
+const MAX_TOKEN_NAME_LENGTH = 128;
+
+/**
+ * Returns the name under which a token's actions are recorded, which may be empty. The state machine
+ * stores it, so a change of this function needs a replay rule.
+ */
+export function getTokenName({ description, authMethod, loginIdentity }: AclTokenRow): string {
+  return shortenName(loginIdentity ? `${loginIdentity} via ${authMethod}` : description);
+}
+
+/** Cuts a name to its limit, without splitting a character. */
+export function shortenName(name: string): string {
+  if (name.length <= MAX_TOKEN_NAME_LENGTH) return name;
+  return [...name.slice(0, 2 * MAX_TOKEN_NAME_LENGTH)].slice(0, MAX_TOKEN_NAME_LENGTH).join("");
+}
+
+export const ACL_CONFLICT_MESSAGE =
+  "The object has been changed or deleted since it was read. Read it again";

@@ -77,6 +77,22 @@ const FEATURES = {
     since: 11,
     rpcFields: { "*/options.tracking": "keep" },
   },
+  "names and messages in the history of keys": {
+    since: 11,
+    storedFields: {
+      "aclTokens/loginIdentity": "keep",
+      // `REPLAY_RULES.attribution` keeps these from older servers.
+      "catalog.history/message": "keep",
+      "catalog.writerNames/id": "keep",
+      "catalog.writerNames/name": "keep",
+      "catalog.writerNames/uses": "keep",
+    },
+    rpcFields: { "*/options.message": "reject" },
+  },
+  "conditional writes of ACL objects": {
+    since: 11,
+    rpcFields: { "*/options.expectedIndex": "keep" },
+  },
   "one run for each due time": {
     since: 11,
     storedFields: { "services/job.dueTimes": "keep" },

@@ -1,5 +1,5 @@
 export * from "./acl.ts";
-export type * from "./acl-calls.ts";
+export * from "./acl-calls.ts";
 
 export * from "./advertised-addresses.ts";
 export type * from "./agent.ts";
@@ -16,6 +16,7 @@ export * from "./explanations.ts";
 export * from "./features.ts";
 export type * from "./gossip.ts";
 export * from "./health/check-output.ts";
+export * from "./health/maintenance.ts";
 export * from "./health/overdue-jobs.ts";
 export * from "./health/overview.ts";
 export * from "./health/problem-table.ts";

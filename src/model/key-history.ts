@@ -1,4 +1,5 @@
 import type { ByteString } from "../lib/util/byte-string.ts";
+import { BadRequestError } from "../lib/util/errors.ts";
 import type { PageStream } from "../lib/util/page-stream.ts";
 import {
   booleanSchema,
@@ -40,8 +41,25 @@ export interface KeyEvent {
   readonly timeMs: number;
   /** The accessor ID of the caller's token, or "". */
   readonly writer: string;
+  /** That token's description or login identity at the time, if it had one. */
+  readonly writerName?: string | undefined;
+  readonly message?: string | undefined;
   readonly action: (typeof KEY_ACTIONS)[number];
   readonly key: ByteString;
+}
+
+/** When a change was made, by whom, and why. */
+type Attribution = Pick<KeyEvent, "index" | "timeMs" | "writer" | "writerName" | "message">;
+
+export const CHANGE_MESSAGE_HEADER = "X-Kvorum-Message";
+const MAX_CHANGE_MESSAGE_LENGTH = 500;
+
+/** Throws `BadRequestError` if a message is too long for the history. */
+export function checkChangeMessage(message: string): void {
+  if (message.length > MAX_CHANGE_MESSAGE_LENGTH)
+    throw new BadRequestError(
+      `The message has ${message.length} characters. Shorten it to ${MAX_CHANGE_MESSAGE_LENGTH}`,
+    );
 }
 
 export interface KeyVersion extends KeyEvent {
@@ -59,7 +77,7 @@ export interface KeyVersion extends KeyEvent {
 export const CHANGE_ID_PATTERN: RegExp = /^[a-z][a-z0-9]{0,15}$/;
 
 /** A change that an undo can name. It has its first index, and the time of its last write. */
-export interface ChangeSummary extends Pick<KeyEvent, "index" | "timeMs" | "writer"> {
+export interface ChangeSummary extends Attribution {
   /** The ID of a bulk write, or the index of a transaction. */
   readonly id: string;
   readonly kind: "bulk" | "set" | "delete" | "delete-tree" | "transaction";
@@ -74,7 +92,7 @@ export interface ChangeSummary extends Pick<KeyEvent, "index" | "timeMs" | "writ
 }
 
 /** The bulk write or the transaction that an undo reverts. */
-interface RevertedChange extends Pick<KeyEvent, "index" | "timeMs" | "writer"> {
+interface RevertedChange extends Attribution {
   /** The ID of a bulk write, or the index of a transaction. */
   readonly id: string;
   /** The number of its keys that now differ from their earlier state. */

@@ -129,6 +129,8 @@ export const writeOptionsSchema: Schema<WriteOptions> = record<Omit<WriteOptions
   datacenter: stringSchema,
   token: stringSchema,
   acceptsPages: optional(booleanSchema),
+  message: optional(stringSchema),
+  expectedIndex: optional(nonNegativeIntSchema),
 });
 
 /** Defines an entry of `RPC_METHODS`. A `state` read responds with its value and `ReadMeta`. */

@@ -247,6 +247,12 @@ export const RPC_METHODS = {
     },
     returns<void>(),
   ),
+  /** Starts or ends the maintenance of an instance, or of the node. Returns whether that changed it. */
+  "Catalog.Maintain": defineMethod(
+    { ...URGENT_WRITE, answers: "changed" },
+    { node: stringSchema, serviceId: stringSchema, enable: booleanSchema, reason: stringSchema },
+    returns<boolean>(),
+  ),
   /** Forgets that a service has lost its last instance. Returns false if no loss is recorded. */
   "Catalog.Dismiss": defineMethod(STORE_WRITE, { service: stringSchema }, returns<boolean>()),
   "Catalog.Datacenters": defineMethod(

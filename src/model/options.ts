@@ -51,6 +51,10 @@ export interface WriteOptions {
   readonly acceptsPages?: boolean;
   readonly datacenter: string;
   readonly token: string;
+  /** The caller's reason for a change of keys, which their history keeps. */
+  readonly message?: string | undefined;
+  /** The index that an ACL object must have for it to be replaced or deleted. */
+  readonly expectedIndex?: number | undefined;
   /** Set by the agent that first receives the write. */
   readonly writeId?: WriteId | undefined;
   /** Tells that agent to derive the identity from the caller's key. It is never sent. */

@@ -1,3 +1,4 @@
+import { writeJson } from "../lib/util/json.ts";
 import { oneOf } from "../lib/util/schema.ts";
 import type { ServiceInstance } from "./catalog.ts";
 
@@ -100,4 +101,19 @@ export interface LostService {
 /** Reports whether an instance is a server or a task, which have their own problems and events. */
 export function isManagedInstance({ id, meta }: Pick<ServiceInstance, "id" | "meta">): boolean {
   return id === "consul" || (meta?.["service-id"] !== undefined && meta["slot"] !== undefined);
+}
+
+/**
+ * The gossip event that tells an agent that one of its services or checks was removed from the
+ * catalog, or that its maintenance has changed there. Other agents ignore it.
+ */
+export const REMOVED_EVENT = "kvorum:removed";
+
+export function encodeRemovalEvent({
+  node,
+  serviceId,
+  checkId,
+}: Pick<DeregistrationTombstone, "node" | "serviceId" | "checkId">): Uint8Array {
+  const fields = { Node: node, ServiceID: serviceId, CheckID: serviceId === "" ? checkId : "" };
+  return Buffer.from(writeJson(fields));
 }

@@ -3,6 +3,8 @@ import type { AclAuthMethodRow } from "../model/index.ts";
 
 /** A caller that an auth method has authenticated. */
 export interface LoginIdentity {
+  /** Names the caller in the history of keys and in the audit log. It may be empty. */
+  readonly name: string;
   /** Returns true if a binding rule's selector matches this identity. */
   matches(selector: string): boolean;
   /** The variables available to bind names. */

@@ -3,6 +3,7 @@ import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { FairQueue, Logger, Platform } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
 import {
+  checkChangeMessage,
   DATA_WRITE,
   type Explanation,
   type WriteLabels,
@@ -106,11 +107,14 @@ export async function propose<T extends CommandType>(
   if (origin.writeId !== undefined && restoreFence.holdsClients) await restoreFence.holdClient();
   const caller = ATTRIBUTED_COMMANDS.has(type) ? origin.token : undefined;
   const writer = (caller === undefined ? "" : describeWriter(context, caller)) + origin.changeLabel;
+  const message = caller === undefined ? undefined : origin.message;
+  if (message !== undefined) checkChangeMessage(message);
   let isProposed = false;
   const submit = (): Promise<unknown> => {
     isProposed = true;
     // Read the clock after any queue. Stamps that are out of order would age the receipts too fast.
-    const stamp = { timeMs: Math.floor(platform.clock.wall()), writer, claim: createClaim(origin) };
+    const timeMs = Math.floor(platform.clock.wall());
+    const stamp = { timeMs, writer, message, claim: createClaim(origin) };
     return raft.propose(encodeCommand({ type, body }, logVersions.common, stamp));
   };
   const reserved = quota.reserve(type, body, labels);

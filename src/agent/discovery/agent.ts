@@ -19,6 +19,7 @@ import {
   type CheckTransition,
   decodeCheckDefinition,
   decodeServiceDefinition,
+  isMaintenanceCheck,
   type LocalCheck,
   type LocalService,
   type MaintenanceRequest,
@@ -115,6 +116,7 @@ export class LocalAgent implements AsyncDisposable {
           (this.#registrar.isConfigured(target) && options.configFileToken?.()) ||
           (options.serviceToken?.() ?? ""),
         drop: (target) => this.#drop(target),
+        adoptMaintenance: (check) => this.#maintenance.adopt(check),
       }),
     );
     const deregister = (id: string): Promise<void> => this.#registrar.expireService(id);
@@ -290,6 +292,8 @@ export class LocalAgent implements AsyncDisposable {
    * registration.
    */
   verifyRemoval(target: RemovalTarget): void {
+    // The same report announces the start of a maintenance, which only a full sync finds.
+    if (isMaintenanceCheck(target.checkId)) this.#sync.serverUp();
     this.#local.verifyRemoval(target);
   }
 

@@ -8,6 +8,7 @@ import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { isQuotaError, KvorumError } from "../../lib/util/errors.ts";
 import {
   DEFAULT_READ_OPTIONS,
+  isMaintenanceRequest,
   type LocalCheck,
   type ReadOptions,
   type RemovedCatalogIds,
@@ -63,6 +64,8 @@ export interface AntiEntropyOptions {
    * catalog. Only one of `serviceId` and `checkId` is set.
    */
   readonly drop: (target: RemovalTarget) => Promise<void>;
+  /** Makes a maintenance that was started in the catalog the agent's own, and saves it. */
+  readonly adoptMaintenance: (check: LocalCheck) => Promise<void>;
 }
 
 /**
@@ -337,6 +340,13 @@ export class AntiEntropy implements Disposable {
     const found = await backend.call("Catalog.NodeServices", request);
     const { value: checks } = await backend.call("Health.Node", request);
     this.#waiters.recordAnswer();
+    const requests = checks.filter(isMaintenanceRequest);
+    // A stale read could bring back a maintenance that this agent has just ended.
+    if (requests.length > 0 && consistency === "stale") {
+      this.#readFromLeader = true;
+      return this.#compare();
+    }
+    for (const check of requests) await this.#options.adoptMaintenance(check);
     // Compare with the latest local node info, because the node metadata may have changed during
     // the queries.
     this.#nodeInSync = found.value !== undefined && isSameCatalogNode(found.value.node, this.#node);

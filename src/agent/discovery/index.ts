@@ -11,7 +11,6 @@ export {
   type UserEventManagerOptions,
 } from "./events.ts";
 export { queryKeyring } from "./keyring.ts";
-export { buildMaintenanceCheck } from "./maintenance.ts";
 export { toAgentMember } from "./members.ts";
 export type {
   LocalAgentOptions,

@@ -213,6 +213,17 @@ export class LocalState {
     this.#listeners.emit();
   }
 
+  /** Schedules the removal of a check that only the catalog may have. */
+  removeCatalogCheck(id: string): void {
+    if (this.#removedChecks.has(id)) return;
+    this.markCheckOutOfSync(id);
+    this.#listeners.emit();
+  }
+
+  isCheckRemoved(id: string): boolean {
+    return this.#removedChecks.has(id);
+  }
+
   /** Reports whether a check has no result yet, and may still inherit the catalog's status. */
   isAwaitingResult(id: string): boolean {
     return this.#awaitingResult?.has(id) ?? false;

@@ -1,11 +1,12 @@
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
+  buildMaintenanceCheck,
+  getServiceMaintenanceId,
   type LocalCheck,
   type LocalService,
   type MaintenanceRequest,
   NODE_MAINTENANCE_ID,
-  SERVICE_MAINTENANCE_PREFIX,
 } from "../../model/index.ts";
 import type { LocalState } from "./local-state.ts";
 import type { PersistedCheck, RegistrationFileStore } from "./registration-files.ts";
@@ -14,38 +15,6 @@ import type { PersistedCheck, RegistrationFileStore } from "./registration-files
 const MAX_KEPT_MODES = 1_024;
 
 type PersistedMaintenance = Extract<PersistedCheck, { readonly kind: "maintenance" }>;
-
-function serviceMaintenanceId(serviceId: string): string {
-  return `${SERVICE_MAINTENANCE_PREFIX}${serviceId}`;
-}
-
-/**
- * Builds the critical check that puts the node or a service into maintenance. The IDs, names and
- * texts match Consul.
- */
-export function buildMaintenanceCheck(
-  node: string,
-  reason: string,
-  service: (Partial<LocalService> & { readonly id: string }) | undefined,
-): LocalCheck {
-  const what = service === undefined ? "node" : "service";
-  return {
-    node,
-    checkId: service === undefined ? NODE_MAINTENANCE_ID : serviceMaintenanceId(service.id),
-    name: service === undefined ? "Node Maintenance Mode" : "Service Maintenance Mode",
-    status: "critical",
-    notes:
-      reason === ""
-        ? `Maintenance mode is enabled for this ${what}, but no reason was provided. This is a default message.`
-        : reason,
-    output: "",
-    serviceId: service?.id ?? "",
-    serviceName: service?.service ?? "",
-    serviceTags: service?.tags ?? [],
-    type: "maintenance",
-    definition: undefined,
-  };
-}
 
 export interface MaintenanceManagerDeps {
   readonly nodeName: string;
@@ -77,7 +46,7 @@ export class MaintenanceManager {
     if (service === undefined && !request.enable && this.#kept.has(id)) return this.#forget(id);
     if (service === undefined)
       throw new KvorumError("not-found", `No service registered with ID ${quoteGoString(id)}`);
-    await this.#change(serviceMaintenanceId(id), service, request);
+    await this.#change(getServiceMaintenanceId(id), service, request);
   }
 
   async node(request: MaintenanceRequest): Promise<void> {
@@ -95,7 +64,7 @@ export class MaintenanceManager {
   /** Removes a departing service's maintenance check, and keeps the mode for its successor. */
   async keepForSuccessor(serviceId: string): Promise<void> {
     const { local, registrationFiles, wall } = this.#deps;
-    const id = serviceMaintenanceId(serviceId);
+    const id = getServiceMaintenanceId(serviceId);
     const check = local.checkEntry(id);
     if (check?.value.type !== "maintenance") return;
     const mode: PersistedMaintenance = {
@@ -127,7 +96,7 @@ export class MaintenanceManager {
 
   async #forget(serviceId: string): Promise<void> {
     this.#kept.delete(serviceId);
-    await this.#deps.registrationFiles.deleteCheck(serviceMaintenanceId(serviceId));
+    await this.#deps.registrationFiles.deleteCheck(getServiceMaintenanceId(serviceId));
   }
 
   async restore(stored: PersistedMaintenance): Promise<void> {
@@ -136,13 +105,33 @@ export class MaintenanceManager {
     if (stored.keptFor !== undefined && service === undefined)
       this.#kept.set(stored.serviceId, stored);
     else if (stored.serviceId !== "" && service === undefined)
-      await registrationFiles.deleteCheck(serviceMaintenanceId(stored.serviceId));
+      await registrationFiles.deleteCheck(getServiceMaintenanceId(stored.serviceId));
     else
       local.setCheck(
         buildMaintenanceCheck(nodeName, stored.reason, service),
         stored.token,
         stored.at,
       );
+  }
+
+  /**
+   * Takes over a maintenance that was started in the catalog. Its time is 0, so that any later removal
+   * from the catalog ends it. If its instance is absent, it is kept for the next registration.
+   */
+  async adopt({ checkId, serviceId, serviceName, notes: reason }: LocalCheck): Promise<void> {
+    const isAbsent = serviceId !== "" && this.#deps.local.service(serviceId) === undefined;
+    const mode: PersistedMaintenance = {
+      kind: "maintenance",
+      serviceId,
+      ...(isAbsent && { keptFor: serviceName }),
+      reason,
+      token: "",
+      at: isAbsent ? this.#deps.wall() : 0,
+    };
+    // The catalog's request ends with the next write, so the file must exist first.
+    await this.#deps.registrationFiles.saveCheck(checkId, mode);
+    if (!this.#deps.local.isCheckRemoved(checkId)) return this.restore(mode);
+    await this.#deps.registrationFiles.deleteCheck(checkId);
   }
 
   /**
@@ -154,7 +143,9 @@ export class MaintenanceManager {
     { enable, reason, token }: MaintenanceRequest,
   ): Promise<void> {
     const { local, registrationFiles, nodeName, wall } = this.#deps;
-    if (enable === (local.check(id) !== undefined)) return;
+    // The catalog may have a maintenance that this agent has not taken over yet.
+    if (!enable && local.check(id) === undefined) return local.removeCatalogCheck(id);
+    if (enable && local.check(id) !== undefined) return;
     if (enable) {
       local.setCheck(buildMaintenanceCheck(nodeName, reason, service), token);
       await registrationFiles.saveCheck(id, {

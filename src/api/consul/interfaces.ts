@@ -249,6 +249,8 @@ export interface ClientLimitSettings {
 export interface HttpConfig {
   /** `acl.enabled`. */
   readonly accessControl: boolean;
+  /** Whether this datacenter replicates its ACLs from another. */
+  readonly copiesAcls?: boolean;
   /** The effective `acl.default_policy` and `acl.down_policy`, which responses report. */
   readonly aclPolicies?: { readonly default: string; readonly down: string };
   readonly datacenter: string;

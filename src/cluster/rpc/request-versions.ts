@@ -25,7 +25,8 @@ export function checkRequestFields(
   for (const { root, property, segments, since } of fields) {
     if (since <= logVersion || (root !== method && root !== "*")) continue;
     mapField(request, segments, (value) => {
-      const isEmpty = value === "" || (Array.isArray(value) && value.length === 0);
+      const isEmpty =
+        value === undefined || value === "" || (Array.isArray(value) && value.length === 0);
       if (!isEmpty) throw createUpgradeRequiredError(`"${property}"`);
       return value;
     });

@@ -17,6 +17,7 @@ export function buildHttpConfig(config: RuntimeConfig): HttpConfig {
     datacenter: config.datacenter,
     nodeName: config.nodeName,
     accessControl: config.access.enabled,
+    copiesAcls: !["", config.datacenter].includes(config.primaryDatacenter),
     aclPolicies: {
       default: config.access.enabled ? config.access.defaultPolicy : "allow",
       down: config.access.downPolicy,

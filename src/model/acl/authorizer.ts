@@ -7,12 +7,20 @@ import {
   mergeGlobalRules,
   type RuleTableName,
 } from "./compiled-policy.ts";
-import type { AccessLevel, GlobalResource, NamedResource, PolicyRules } from "./rules.ts";
+import {
+  type AccessLevel,
+  type GlobalResource,
+  isGlobalResource,
+  type NamedResource,
+  type PolicyRules,
+} from "./rules.ts";
 
 /** Makes access decisions for one token, falling back to the default policy. */
 export interface Authorizer {
   /** The token's accessor ID, or empty for an anonymous request. */
   readonly accessorId: string;
+  /** The token's description or login identity, which may be empty. */
+  readonly tokenName: string;
   /**
    * Reports whether the token may access a named resource. Listing keys requires `list` access if
    * `acl.enable_key_list_policy` is set.
@@ -31,6 +39,8 @@ export interface Authorizer {
   allowsAnyReadUnder(resource: NamedResource, prefix: string): boolean;
   /** Lists the rules that grant read access, and whose names start with the prefix. */
   listReadableRules(resource: NamedResource, prefix: string): Generator<RuleName>;
+  /** Returns the rule that decides access to a name, or `undefined` if no policy has one. */
+  findRule(resource: NamedResource | GlobalResource, name: string): DecidingRule | undefined;
   /** Checks access to the intentions whose destination is this service. */
   allowsIntentions(service: string, access: "read" | "write"): boolean;
   /** Whether the token may save and restore snapshots. */
@@ -49,6 +59,12 @@ interface RuleName {
   readonly isPrefix: boolean;
 }
 
+/** A rule as it is after all policies are merged. The name of a global resource is empty. */
+export interface DecidingRule extends RuleName {
+  readonly resource: NamedResource | GlobalResource;
+  readonly access: AccessLevel;
+}
+
 const ACCESS_LEVELS: { readonly [A in AccessLevel]: number } = {
   deny: 0,
   read: 1,
@@ -59,6 +75,7 @@ const ACCESS_LEVELS: { readonly [A in AccessLevel]: number } = {
 export interface AuthorizerOptions {
   /** The token's accessor ID, or empty for an anonymous request. */
   readonly accessorId?: string;
+  readonly tokenName?: string | undefined;
   /**
    * The `acl.enable_host_policy` setting. If true, a token without a `host` rule falls back to the
    * default policy. If false, such a token always has host access, which keeps older policies
@@ -83,6 +100,7 @@ export function createAuthorizer(
  */
 export class LayeredAuthorizer implements Authorizer {
   readonly accessorId: string;
+  readonly tokenName: string;
   readonly hasHostRule: boolean;
   readonly #layers: readonly CompiledPolicy[];
   readonly #global: GlobalRules;
@@ -95,10 +113,11 @@ export class LayeredAuthorizer implements Authorizer {
   constructor(
     layers: readonly CompiledPolicy[],
     defaultAccess: "allow" | "deny",
-    { accessorId = "", needsHost = false }: AuthorizerOptions,
+    { accessorId = "", tokenName = "", needsHost = false }: AuthorizerOptions,
   ) {
     const global = mergeGlobalRules(layers);
     this.accessorId = accessorId;
+    this.tokenName = tokenName;
     this.hasHostRule = global.host !== undefined;
     if (!needsHost) global.host ??= "write";
     // As in Consul, the `operator` rule applies if there is no `mesh` rule.
@@ -158,6 +177,23 @@ export class LayeredAuthorizer implements Authorizer {
         if (name.startsWith(prefix) && this.allows(resource, name, "read"))
           yield { name, isPrefix: false };
     }
+  }
+
+  findRule(resource: NamedResource | GlobalResource, name: string): DecidingRule | undefined {
+    if (isGlobalResource(resource)) {
+      // `#global` also has the rules that are only implied.
+      const global = mergeGlobalRules(this.#layers);
+      const source = resource === "mesh" && global.mesh === undefined ? "operator" : resource;
+      const access = global[source];
+      return access && { resource: source, name: "", isPrefix: false, access };
+    }
+    const access = this.#find(resource, name);
+    if (access === undefined) return undefined;
+    const tables = this.#layers.flatMap((layer) => layer.tables.get(resource) ?? []);
+    if (tables.some((table) => table.findExact(name) !== undefined))
+      return { resource, name, isPrefix: false, access };
+    const length = Math.max(...tables.map((table) => table.findLongestPrefix(name)?.length ?? 0));
+    return { resource, name: name.slice(0, length), isPrefix: true, access };
   }
 
   allowsIntentions(service: string, access: "read" | "write"): boolean {

@@ -101,8 +101,8 @@ export class AuthorizerFactory {
   }
 
   /** Returns a token's authorizer. Throws `KvorumError` if its rules cannot be parsed. */
-  create({ accessorId, isManagement, rules, services, nodes }: AclGrants): Authorizer {
-    if (isManagement) return createAuthorizer([], "allow", { accessorId });
+  create({ accessorId, tokenName, isManagement, rules, services, nodes }: AclGrants): Authorizer {
+    if (isManagement) return createAuthorizer([], "allow", { accessorId, tokenName });
     const parts = new Set(rules.map((text) => this.#compileRules(text)));
     if (services.length + nodes.length > 0) parts.add(this.#compileIdentities(services, nodes));
     // The largest policies stay separate, so that a token with a small policy of its own does not
@@ -115,7 +115,7 @@ export class AuthorizerFactory {
     if (layers.length > unmerged + 1) layers.push(this.#merge(layers.splice(unmerged)));
     const { defaultPolicy, needsHost = false } = this.#options;
     const policies = layers.map(({ policy }) => policy);
-    return new LayeredAuthorizer(policies, defaultPolicy, { accessorId, needsHost });
+    return new LayeredAuthorizer(policies, defaultPolicy, { accessorId, tokenName, needsHost });
   }
 
   /** Reports whether `create` would compile so many rules that `precompile` should run first. */

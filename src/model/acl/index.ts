@@ -1,4 +1,10 @@
-export { ALLOW_ALL, type Authorizer, createAuthorizer, DENY_ALL } from "./authorizer.ts";
+export {
+  ALLOW_ALL,
+  type Authorizer,
+  createAuthorizer,
+  DENY_ALL,
+  type DecidingRule,
+} from "./authorizer.ts";
 export { withDenialDetail } from "./denial.ts";
 export {
   type AclGrants,
@@ -8,7 +14,10 @@ export {
 } from "./grants.ts";
 export { findRuleMistakes, formatRuleMistakes } from "./rule-check.ts";
 export {
+  GLOBAL_RESOURCES,
+  isGlobalResource,
   MAX_INLINE_RULE_CHARS,
+  NAMED_RESOURCES,
   type NamedRule,
   parseAclRules,
   parseAclRulesInSteps,

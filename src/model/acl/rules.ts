@@ -34,8 +34,12 @@ export type NamedResource = (typeof NAMED_RESOURCES)[number];
  * Resource types with a single, unnamed rule. `host` (running privileged programs on agent hosts)
  * is a Kvorum extension that Consul ignores.
  */
-const GLOBAL_RESOURCES = ["acl", "host", "keyring", "mesh", "operator"] as const;
+export const GLOBAL_RESOURCES = ["acl", "host", "keyring", "mesh", "operator"] as const;
 export type GlobalResource = (typeof GLOBAL_RESOURCES)[number];
+
+export function isGlobalResource(resource: string): resource is GlobalResource {
+  return GLOBAL_RESOURCES.some((each) => each === resource);
+}
 
 export const KEYWORDS: ReadonlySet<string> = new Set([
   ...GLOBAL_RESOURCES,

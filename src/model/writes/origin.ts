@@ -9,7 +9,9 @@ export type ReceiptNote =
   /** The input of the method's entry in `server/writes/repeats.ts`. */
   | { readonly subject: unknown };
 
-type RequestIdentity = Partial<Pick<WriteOptions, "token" | "writeId">>;
+type RequestIdentity = Partial<
+  Pick<WriteOptions, "token" | "writeId" | "message" | "expectedIndex">
+>;
 
 /**
  * The request that a command completes. Every proposal needs one, or `SAFE_TO_REPEAT`, so a handler
@@ -39,6 +41,14 @@ export class WriteOrigin {
   /** Is `undefined` while a server is too old for receipts. */
   get writeId(): WriteId | undefined {
     return this.#identity.writeId;
+  }
+
+  get message(): string | undefined {
+    return this.#identity.message;
+  }
+
+  get expectedIndex(): number | undefined {
+    return this.#identity.expectedIndex;
   }
 
   withNote(note: ReceiptNote): WriteOrigin {

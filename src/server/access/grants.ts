@@ -4,6 +4,7 @@ import {
   type AclPolicyRow,
   type AclTokenRow,
   ANONYMOUS_TOKEN_ID,
+  getTokenName,
   MANAGEMENT_POLICY_ID,
   type ResolvedTokenPermissions,
 } from "../../model/index.ts";
@@ -44,6 +45,7 @@ export function resolveTokenPermissions(
   const templated = all.flatMap((each) => each.templatedPolicies ?? []).filter(appliesHere);
   return {
     accessorId: token.id,
+    tokenName: getTokenName(token),
     isManagement: token.legacyType === "management",
     rules: [
       ...(token.legacyRules === "" ? [] : getLegacyPolicy(token)),

@@ -129,6 +129,11 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     authorize: (requester, { registration }) => authorizeRegistration(requester, registration),
   },
   "Catalog.Deregister": { isPreauthorized: isFromAgent, authorize: authorizeDeregistration },
+  // Maintenance withdraws an instance or a node, as a deregistration does.
+  "Catalog.Maintain": {
+    authorize: (requester, { node, serviceId }) =>
+      authorizeDeregistration(requester, { node, serviceId }),
+  },
   "Catalog.Dismiss": {
     authorize: (requester, { service }) => requirePermission(mayWriteService(requester, service)),
   },

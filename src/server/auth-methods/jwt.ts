@@ -68,6 +68,7 @@ export function createJwtMethod(
       validateClaims(payload, settings, clock.wall(), keySet.issuer);
       return mapClaims(payload, settings);
     },
+    nameOf: ({ name }) => name,
     variables: (config) =>
       Object.values(decodeJwtSettings(config).ClaimMappings).map((name) => `value.${name}`),
     valuesOf: ({ value }) =>
@@ -109,7 +110,11 @@ type JwtPayload = Readonly<Record<string, unknown>>;
  * The JWT claims that are available to binding rules, renamed according to the auth method's claim
  * mappings.
  */
+/** The first of these claims names the caller. */
+const NAME_CLAIMS = ["email", "preferred_username", "sub"];
+
 interface MappedClaims {
+  readonly name: string;
   readonly value: Readonly<Record<string, string>>;
   readonly list: Readonly<Record<string, readonly string[]>>;
 }
@@ -198,7 +203,9 @@ function mapClaims(payload: JwtPayload, settings: JwtSettings): MappedClaims {
       .flat()
       .map((item) => stringifyClaim(item, claim))
       .filter((item) => item !== "");
+  const names = NAME_CLAIMS.map((claim) => findClaim(payload, claim));
   return {
+    name: String(names.find((name) => typeof name === "string" && name !== "") ?? ""),
     value: apply(settings.ClaimMappings, stringifyClaim),
     list: apply(settings.ListClaimMappings, toList),
   };

@@ -58,6 +58,7 @@ export function createKubernetesMethod(
         );
       return { namespace, name, uid: String(uid ?? "") };
     },
+    nameOf: ({ namespace, name }) => `${namespace}/${name}`,
     variables: () => NAMES,
     valuesOf: ({ namespace, name, uid }) => ({
       "serviceaccount.namespace": namespace,

@@ -18,13 +18,15 @@ export interface AuthMethod<Principal> {
   /** Returns the variables that a binding rule's bind name may reference. */
   variables(config: RawAuthMethodConfig): readonly string[];
   valuesOf(principal: Principal): Readonly<Record<string, string>>;
+  nameOf(principal: Principal): string;
 }
 
 export function toLoginIdentity<Principal>(
-  { kind, valuesOf }: AuthMethod<Principal>,
+  { kind, valuesOf, nameOf }: AuthMethod<Principal>,
   principal: Principal,
 ): LoginIdentity {
   return {
+    name: nameOf(principal),
     variables: valuesOf(principal),
     // The selector was valid when it was saved. If it has become invalid, it matches nothing.
     matches(selector) {

@@ -53,6 +53,7 @@ import {
 } from "./catalog.ts";
 import { applyConfigEntry, deleteConfigEntry } from "./config-entries.ts";
 import { applyKv, applyTxn } from "./kv.ts";
+import { setMaintenance } from "./maintenance.ts";
 import {
   addPeer,
   fetchRaftServerStates,
@@ -143,6 +144,7 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "Session.Destroy": ({ context }, request, origin) => destroySession(context, origin, request),
   "Session.Renew": ({ context, timers }, request) => renewSession(context, timers, request),
   "Catalog.Register": ({ context }, request, origin) => registerInCatalog(context, origin, request),
+  "Catalog.Maintain": ({ context }, request, origin) => setMaintenance(context, origin, request),
   "Catalog.Dismiss": ({ context }, request, origin) => dismissLostService(context, origin, request),
   "Catalog.Deregister": ({ context }, request, origin) =>
     deregisterFromCatalog(context, origin, request),

@@ -9,7 +9,13 @@ import {
   type KvEntry,
   selectsKey,
 } from "../../model/index.ts";
-import { findRule, openUndoLog, type StateStore, type UndoRecord } from "../state/index.ts";
+import {
+  findRule,
+  openUndoLog,
+  type StateStore,
+  type UndoLog,
+  type UndoRecord,
+} from "../state/index.ts";
 import { parseWriter } from "./change-label.ts";
 import { createHiddenValuesError } from "./errors.ts";
 
@@ -36,6 +42,7 @@ export class ChangeScan {
   readonly purges: (KeySelection & { readonly index: number })[] = [];
   /** Where the history starts, once the scan has got there. */
   start: KeyEvent | undefined;
+  readonly attribute: UndoLog["attribute"];
   readonly #selection: KeySelection;
   readonly #records: Iterable<UndoRecord>;
   /** The keys as they were at the position of the scan. */
@@ -48,12 +55,13 @@ export class ChangeScan {
   #nextBulkWrite: PartialSummary | undefined;
 
   constructor(state: StateStore, selection: KeySelection, showsRecentValues: boolean) {
-    const { records, isDurable } = openUndoLog(state, selection, !showsRecentValues);
+    const { records, isDurable, attribute } = openUndoLog(state, selection, !showsRecentValues);
     if (!isDurable && !showsRecentValues) throw createHiddenValuesError();
     const rule = isDurable ? findRule(state.tables, selection.key) : undefined;
     this.#historyPrefixLength = rule?.prefix.length ?? 0;
     this.#selection = selection;
     this.#records = records;
+    this.attribute = attribute;
     this.#keys = CowTree.from(state.tables.kv.rows.freeze());
   }
 
@@ -111,7 +119,9 @@ export class ChangeScan {
     const repeat = isUnfinished ? this.#changesByOperation.get(operation) : undefined;
     // A repeat has its own first index if the leader had restarted.
     const isContinued = repeat && (repeat.index === firstIndex || repeat === this.#nextBulkWrite);
-    const change = isContinued ? repeat : createSummary(event, isUnfinished);
+    const change = isContinued
+      ? repeat
+      : { ...createSummary(event, isUnfinished), ...this.attribute(event) };
     this.#changesByRun.set(run, change);
     if (operation !== "") this.#changesByOperation.set(operation, change);
     if (changeId !== undefined) this.#nextBulkWrite = change;

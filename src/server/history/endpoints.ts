@@ -24,7 +24,7 @@ import {
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { splitBySize } from "../endpoints/assemble.ts";
 import { watchRetainedMemory } from "../reads/large-reads.ts";
-import { openUndoLog, type StateStore, type UndoRecord } from "../state/index.ts";
+import { openUndoLog, type StateStore, type UndoLog, type UndoRecord } from "../state/index.ts";
 import { endsUpgradeHold } from "../upgrade/hold.ts";
 import { generateUuid } from "../uuid.ts";
 import type { OrchestratorDeps } from "../workloads/endpoints/orchestrator.ts";
@@ -283,17 +283,23 @@ export class PastKeys {
   /** The keys as they are now. */
   readonly #present: CowTree<KvEntry>;
   readonly #records: Iterable<UndoRecord>;
+  readonly #attribute: UndoLog["attribute"];
   readonly #showsValues: boolean;
   readonly #retainedBelow: ByteString | undefined;
   /** The purges that the read has passed. Its result omits their keys. */
   readonly purged: KeySelection[] = [];
 
   constructor(state: StateStore, options: PastKeysOptions) {
-    const { records, isDurable } = openUndoLog(state, options, !options.showsRecentValues);
+    const { records, isDurable, attribute } = openUndoLog(
+      state,
+      options,
+      !options.showsRecentValues,
+    );
     this.#options = options;
     this.#keys = CowTree.from(state.tables.kv.rows.freeze());
     this.#present = CowTree.from(state.tables.kv.rows.freeze());
     this.#records = records;
+    this.#attribute = attribute;
     this.#retainedBelow = findRetainedBelow(state, options.key, options.isVisible);
     this.#showsValues = isDurable || options.showsRecentValues;
   }
@@ -320,8 +326,11 @@ export class PastKeys {
       const stored = isSelected && this.#showsValues ? this.#keys.get(shownKey) : undefined;
       const entry = stored && this.#mayShow(shownKey, stored) ? stored : undefined;
       const count = isStart ? 0 : yield* this.#undo(record);
-      if (action === "delete-tree") addTreeDeletion(versions, event, count);
-      else if (isSelected || isStart) versions.push({ ...event, entry });
+      // Only a caller that may read an affected key learns the writer's name and the reason.
+      const isAttributed = action === "delete-tree" ? count > 0 : isSelected;
+      const attributed = isAttributed ? { ...event, ...this.#attribute(record) } : event;
+      if (action === "delete-tree") addTreeDeletion(versions, attributed, count);
+      else if (isSelected || isStart) versions.push({ ...attributed, entry });
       if (isStart || versions.length > limit) break;
     }
     return versions.slice(0, limit);

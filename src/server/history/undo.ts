@@ -44,7 +44,8 @@ export class UndoReader {
     const keys = yield* this.#compareKeys();
     const { event } = target;
     const { accessorId: writer, changeId: id = String(event.index) } = parseWriter(event);
-    const summary = { id, index, timeMs: event.timeMs, writer, count: keys.length };
+    const attribution = this.#scans.keys.attribute(event);
+    const summary = { id, index, timeMs: event.timeMs, writer, ...attribution, count: keys.length };
     const purges = this.#scans.keys.purges.filter((purge) => purge.index >= index);
     const head: UndoRow[] = [summary, ...purges];
     return head.concat(keys.slice(0, limit));

@@ -65,6 +65,7 @@ export class ChangeLog {
   // One ring per field, so that a plain write leaves no new object for the garbage collector.
   readonly #indexes: number[] = [];
   readonly #stamps: WriteStamp[] = [];
+  readonly #writerNames: (string | undefined)[] = [];
   readonly #offsets: number[] = [];
   readonly #before: (KvEntry | undefined)[] = [];
   readonly #after: (KvEntry | undefined)[] = [];
@@ -109,7 +110,7 @@ export class ChangeLog {
   }
 
   /** Records the changes of a command whose log entry has `bytes`. */
-  append({ index, changes, stamp }: CommittedCommand, bytes: number): void {
+  append({ index, changes, stamp }: CommittedCommand, bytes: number, writerName?: string): void {
     const first = this.#end;
     const skipped = Math.max(0, changes.length - MAX_CHANGE_LOG_LENGTH);
     for (let at = skipped; at < changes.length; at++) {
@@ -120,6 +121,7 @@ export class ChangeLog {
       const slot = this.#end++ % MAX_CHANGE_LOG_LENGTH;
       this.#indexes[slot] = index;
       this.#stamps[slot] = stamp;
+      this.#writerNames[slot] = writerName;
       this.#offsets[slot] = this.#writtenBytes;
       this.#before[slot] = isPlain ? change.before : undefined;
       this.#after[slot] = isPlain ? change.after : undefined;
@@ -169,6 +171,11 @@ export class ChangeLog {
 
   getStamp(position: number): WriteStamp {
     return this.#read(this.#stamps, position);
+  }
+
+  /** Returns the name that the writer's token had at the time of a change. */
+  getWriterName(position: number): string | undefined {
+    return this.#read(this.#writerNames, position);
   }
 
   get(position: number): Change {

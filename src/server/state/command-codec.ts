@@ -15,7 +15,7 @@ import { downgradeCommandBody } from "./downgrade.ts";
 import { measureClaim, skipClaim, writeClaim } from "./receipts/claim.ts";
 import { REPLAY_RULES } from "./replay-rules.ts";
 import { restoreStepSchema } from "./restore/step.ts";
-import { measureStamp, skipStamp, type WriteStamp, writeStamp } from "./write-stamp.ts";
+import { hasMessage, measureStamp, skipStamp, type WriteStamp, writeStamp } from "./write-stamp.ts";
 
 interface CommandEncoding {
   readonly number: number;
@@ -56,7 +56,8 @@ export function getCommandLogVersion(type: CommandType): number {
 export function getEntryLogVersion(data: Uint8Array): number {
   const offset = getCommandOffset(data);
   const prefixVersion = offset > skipStamp(data) ? REPLAY_RULES.claims : REPLAY_RULES.stamps;
-  const stampVersion = offset > 0 ? prefixVersion : 0;
+  const plainVersion = offset > 0 ? prefixVersion : 0;
+  const stampVersion = hasMessage(data) ? REPLAY_RULES.attribution : plainVersion;
   const type = COMMAND_TYPES_BY_NUMBER.get(data[offset] ?? 0);
   if (type === undefined) return stampVersion;
   if (type !== "version.raise") return Math.max(stampVersion, getCommandLogVersion(type));
@@ -77,6 +78,8 @@ export function encodeCommand<T extends CommandType>(
 ): Uint8Array {
   const { number, pack, since, unchecked = false }: CommandEncoding = ENCODINGS[command.type];
   if (since > version) throw createUpgradeRequiredError(`"${command.type}"`);
+  if (stamp?.message !== undefined && version < REPLAY_RULES.attribution)
+    throw createUpgradeRequiredError("a message");
   const fields =
     version < LOG_VERSION
       ? downgradeCommandBody(command.type, command.body, version)

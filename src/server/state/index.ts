@@ -15,7 +15,7 @@ export {
   measureLatestChange,
   type UndoRecord,
 } from "./history/tables.ts";
-export { openUndoLog } from "./history/undo-log.ts";
+export { openUndoLog, type UndoLog } from "./history/undo-log.ts";
 export type { IndexedResult } from "./indexed.ts";
 export { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";
 export { extendLogHash } from "./log-hash.ts";

@@ -48,4 +48,6 @@ export const REPLAY_RULES = {
   restoreKeepsSemaphores: 11,
   /** The index of a service's Connect instances is deleted with the last one. */
   connectIndexRemoval: 11,
+  /** A stamp can have a message, and durable history records the names of its writers. */
+  attribution: 11,
 } as const;

@@ -18,6 +18,7 @@ import { deriveEpochId, getEpochIndexStep } from "./epoch.ts";
 import type { LockDelay, StateEvent } from "./events.ts";
 import { type ConditionalCommandType, previewWrite, type WritePreview } from "./growth/preview.ts";
 import { recordHistory } from "./history/record.ts";
+import { findCurrentName } from "./history/writer-names.ts";
 import { createIndexedResult, type IndexedResult } from "./indexed.ts";
 import {
   EVENTS_PER_APPLY_PART,
@@ -620,7 +621,8 @@ export class StateStore implements TableReadContext {
   #commit(tx: WriteTx): void {
     tx.commit(this.hub);
     if (tx.changes.length === 0) return;
-    this.changes.append(tx, this.#commandBytes);
+    const writerName = findCurrentName(this.#tables.objects, tx.stamp.writer);
+    this.changes.append(tx, this.#commandBytes, writerName);
     if (this.changes.progressIndex === tx.index) this.hub.changedTopic(WATCH_TOPICS.changeLog);
   }
 

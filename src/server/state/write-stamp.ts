@@ -1,6 +1,6 @@
 // A log entry can start with a stamp, which says when and for whom the leader proposed it: a marker
-// byte, the time in six bytes, the length of the writer, and the writer. A claim or the command
-// follows.
+// byte, the time in six bytes, the length of the writer, and the writer. With a message, a second
+// marker, its length in two bytes and its UTF-8 come next. A claim or the command follows.
 import type { WriteClaim } from "./receipts/claim.ts";
 
 export interface WriteStamp {
@@ -11,14 +11,18 @@ export interface WriteStamp {
    * writes. In a bulk write of keys, a label follows it (`server/history/change-label.ts`).
    */
   readonly writer: string;
+  /** The caller's reason for a change of keys. It needs `REPLAY_RULES.attribution`. */
+  readonly message?: string | undefined;
   /** Written after the stamp. `readStamp` does not return it. */
   readonly claim?: WriteClaim | undefined;
 }
 
 export const NO_STAMP: WriteStamp = { timeMs: 0, writer: "" };
 
-/** No command may have this number. */
+/** No command may have these numbers. */
 const MARKER = 0x7f;
+const MESSAGE_MARKER = 0x7d;
+const MESSAGE_HEADER_BYTES = 3;
 const TIME_BYTES = 6;
 const HEADER_BYTES = TIME_BYTES + 2;
 const MAX_WRITER_LENGTH = 0xff;
@@ -28,12 +32,19 @@ let lastStamp = NO_STAMP;
 let lastWriter = { text: "", bytes: Buffer.alloc(0) };
 
 /** Returns the number of bytes that `writeStamp` writes. */
-export function measureStamp({ writer }: WriteStamp): number {
-  return HEADER_BYTES + Math.min(writer.length, MAX_WRITER_LENGTH);
+export function measureStamp({ writer, message }: WriteStamp): number {
+  const messageBytes =
+    message === undefined ? 0 : MESSAGE_HEADER_BYTES + Buffer.byteLength(message);
+  return HEADER_BYTES + Math.min(writer.length, MAX_WRITER_LENGTH) + messageBytes;
 }
 
 export function writeStamp(entry: Uint8Array, stamp: WriteStamp): void {
-  const length = measureStamp(stamp) - HEADER_BYTES;
+  const length = Math.min(stamp.writer.length, MAX_WRITER_LENGTH);
+  if (stamp.message !== undefined) {
+    const text = Buffer.from(stamp.message);
+    entry.set([MESSAGE_MARKER, text.length >> 8, text.length & 0xff], HEADER_BYTES + length);
+    entry.set(text, HEADER_BYTES + length + MESSAGE_HEADER_BYTES);
+  }
   entry[0] = MARKER;
   for (let at = TIME_BYTES, rest = stamp.timeMs; at > 0; at--, rest = Math.floor(rest / 256))
     entry[at] = rest & 0xff;
@@ -45,15 +56,29 @@ export function writeStamp(entry: Uint8Array, stamp: WriteStamp): void {
 
 /** Returns the offset after an entry's stamp, or 0 if it has none. */
 export function skipStamp(entry: Uint8Array): number {
+  const end = skipWriter(entry);
+  if (!hasMessage(entry)) return end;
+  return end + MESSAGE_HEADER_BYTES + ((entry[end + 1] ?? 0) << 8) + (entry[end + 2] ?? 0);
+}
+
+export function hasMessage(entry: Uint8Array): boolean {
+  return entry[0] === MARKER && entry[skipWriter(entry)] === MESSAGE_MARKER;
+}
+
+function skipWriter(entry: Uint8Array): number {
   return entry[0] === MARKER ? HEADER_BYTES + (entry[HEADER_BYTES - 1] ?? 0) : 0;
 }
 
 export function readStamp(entry: Uint8Array): WriteStamp {
-  const end = skipStamp(entry);
+  const end = skipWriter(entry);
   if (end === 0) return NO_STAMP;
   let timeMs = 0;
   for (let at = 1; at <= TIME_BYTES; at++) timeMs = timeMs * 256 + (entry[at] ?? 0);
   const writer = end === HEADER_BYTES ? "" : readWriter(entry, end);
+  if (entry[end] === MESSAGE_MARKER) {
+    const bytes = Buffer.from(entry.buffer, entry.byteOffset, skipStamp(entry));
+    return { timeMs, writer, message: bytes.toString("utf8", end + MESSAGE_HEADER_BYTES) };
+  }
   if (timeMs !== lastStamp.timeMs || writer !== lastStamp.writer) lastStamp = { timeMs, writer };
   return lastStamp;
 }

@@ -152,10 +152,10 @@ function createWriteId(
 }
 
 function withWriteId(request: WriteRequest, writeId: WriteId): WriteRequest {
-  const { datacenter, token, acceptsPages } = request.options;
-  // Avoid a spread, which is slow. Only the options of a paged call have further fields to copy.
+  const { datacenter, token, acceptsPages, message, expectedIndex } = request.options;
+  // Avoid a spread, which is slow. Few writes have further options to copy.
   const options =
-    acceptsPages === undefined
+    acceptsPages === undefined && message === undefined && expectedIndex === undefined
       ? { datacenter, token, writeId }
       : { ...V8_SPREAD_WORKAROUND, ...request.options, writeId, callerKey: undefined };
   return { ...request, options };

@@ -77,6 +77,7 @@ const REQUESTS: readonly (readonly [
   [200, "PUT", "catalog/deregister", '{"Node":"n-$me"}'],
   [500, "PUT", "catalog/deregister", "{}"],
   [200, "PUT", "catalog/dismiss/nothing"],
+  [404, "PUT", "catalog/maintenance/nothing?enable=false"],
   [200, "GET", "catalog/datacenters"],
   [200, "GET", "catalog/nodes?near=_agent&node-meta=a:b"],
   [500, "GET", "catalog/nodes?filter=Nothing==1"],

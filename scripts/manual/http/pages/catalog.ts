@@ -120,6 +120,17 @@ export const CATALOG_PAGE: Page = {
         },
       ],
     },
+    "PUT /v1/catalog/maintenance/*node": {
+      details: "The node's agent need not be running.",
+      permission: "`node:write`, or `service:write` for an instance",
+      bodies: { 200: json(BOOLEAN) },
+      examples: [
+        {
+          title: "End a maintenance that has not been started",
+          request: "PUT /v1/catalog/maintenance/node-1?enable=false",
+        },
+      ],
+    },
     "PUT /v1/catalog/dismiss/*service": {
       details: "See [the health of a service](../services.md#the-health-of-a-service).",
       permission: "`service:write`",

@@ -21,6 +21,7 @@ import { changeRoutes } from "./kvorum/changes.ts";
 import { journalRoutes } from "./kvorum/journal.ts";
 import { keyHistoryRoutes } from "./kvorum/key-history.ts";
 import { uiListRoutes } from "./kvorum/lists.ts";
+import { maintenanceRoutes } from "./kvorum/maintenance.ts";
 import { notificationRoutes } from "./kvorum/notifications.ts";
 import { overviewRoutes } from "./kvorum/overview.ts";
 import { probeRoutes } from "./kvorum/probes.ts";
@@ -44,6 +45,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...txnRoutes.map(serveApplications),
   ...sessionRoutes.map(serveApplications),
   ...catalogRoutes.map(serveApplications),
+  ...maintenanceRoutes,
   ...healthRoutes.map(serveApplications),
   ...instanceRoutes.map(serveApplications),
   ...internalRoutes,

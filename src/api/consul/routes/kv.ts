@@ -17,6 +17,7 @@ import {
   writeSingleKvEntryList,
 } from "../../../model/index.ts";
 import { describeKeyOperation } from "../audited-objects.ts";
+import { addChangeMessage, MESSAGE_PARAMETER } from "./change-message.ts";
 import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
 import { createKeyWriteCheck } from "../ignored-parameters.ts";
 import { type KeyListFormat, parseKeyRange, respondWithKeys } from "../key-pages.ts";
@@ -249,6 +250,7 @@ const kvPutRoute: Route = {
     ),
     ...WRITE_PARAMETERS,
     ...IDEMPOTENCY_PARAMETERS,
+    MESSAGE_PARAMETER,
   ],
   body: {
     kind: "collect",
@@ -288,7 +290,7 @@ function sendWrite(
   write: KvWriteOp,
 ): MaybeAsync<MethodResponse<"KV.Apply">> {
   call.audit?.add(describeKeyOperation(write));
-  const options = parseKeyedWriteOptions(call, context);
+  const options = addChangeMessage(call, parseKeyedWriteOptions(call, context));
   const send = (): MaybeAsync<MethodResponse<"KV.Apply">> =>
     context.backend.call("KV.Apply", { write, wantsIndex: true, options });
   const isLock = write.verb === "lock" || write.verb === "unlock";
@@ -306,6 +308,7 @@ const kvDeleteRoute: Route = {
     queryParam("cas", "integer", "Delete only if the key's ModifyIndex equals this value"),
     ...WRITE_PARAMETERS,
     ...IDEMPOTENCY_PARAMETERS,
+    MESSAGE_PARAMETER,
   ],
   responses: {
     200: "`true` if the key was deleted or did not exist, or `false` if the condition of `cas` failed",

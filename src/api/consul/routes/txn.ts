@@ -12,6 +12,7 @@ import {
 } from "../../../model/index.ts";
 import { describeTxnOperation } from "../audited-objects.ts";
 import { decodeBody } from "../body.ts";
+import { addChangeMessage, MESSAGE_PARAMETER } from "./change-message.ts";
 import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
 import { addLiveAgentWarning } from "../live-agent.ts";
 import { parseReadOptions, READ_PARAMETERS, readListFromBackend } from "../reads.ts";
@@ -30,7 +31,7 @@ const txnRoute: Route = {
   method: "PUT",
   path: "/v1/txn",
   description: "Apply a list of operations atomically",
-  parameters: [...READ_PARAMETERS, ...IDEMPOTENCY_PARAMETERS],
+  parameters: [...READ_PARAMETERS, ...IDEMPOTENCY_PARAMETERS, MESSAGE_PARAMETER],
   body: {
     kind: "collect",
     type: "application/json",
@@ -61,12 +62,12 @@ const txnRoute: Route = {
     if (request.writes) {
       call.audit?.add(request.ops.flatMap(describeTxnOperation));
       const { callerKey, ...options } = parseKeyedWriteOptions(call, context);
-      const paged = {
+      const paged = addChangeMessage(call, {
         datacenter: options.datacenter,
         token: options.token,
         acceptsPages: true,
         callerKey,
-      };
+      });
       const { results, errors, more, index } = await context.writes.run(call, options.datacenter, {
         send: () => context.backend.call("Txn.Apply", { ops: request.ops, options: paged }),
         readCommit: (response) => response.errors.length === 0 && (response.index ?? true),

@@ -21,6 +21,9 @@ export const DEV_CANDIDATE_TAG = "dev";
 /** Marks an agent that can prove its gossip key on the RPC port, which those of 0.8.0 cannot. */
 export const PSK_TAG = "psk";
 
+/** Marks an agent that takes maintenance over from the catalog, which those of 0.8.0 do not. */
+export const MAINTENANCE_TAG = "maint";
+
 /** The tags that member listings omit. */
 export const HIDDEN_TAGS: readonly string[] = [
   BACKUP_DIRECTORY_TAG,
@@ -28,6 +31,7 @@ export const HIDDEN_TAGS: readonly string[] = [
   DEV_CANDIDATE_TAG,
   EPOCH_TAG,
   KVORUM_ROLE_TAG,
+  MAINTENANCE_TAG,
   PSK_TAG,
 ];
 

@@ -169,19 +169,21 @@ function unpackReadOptions(fields: unknown): Unchecked<ReadOptions> | undefined 
   };
 }
 
-function packWriteOptions({ datacenter, token, acceptsPages, writeId }: WriteOptions): Packed {
-  return [datacenter, token, acceptsPages, writeId && packWriteId(writeId)];
+function packWriteOptions(options: WriteOptions): Packed {
+  const { datacenter, token, acceptsPages, writeId, message } = options;
+  return [datacenter, token, acceptsPages, writeId && packWriteId(writeId), message];
 }
 
 function unpackWriteOptions(
   fields: unknown,
-): Unchecked<Omit<WriteOptions, "callerKey">> | undefined {
+): Unchecked<Omit<WriteOptions, "callerKey" | "expectedIndex">> | undefined {
   if (!Array.isArray(fields)) return undefined;
   return {
     datacenter: fields[0],
     token: fields[1],
     acceptsPages: fields[2],
     writeId: Array.isArray(fields[3]) ? unpackWriteId(fields[3]) : fields[3],
+    message: fields[4],
   };
 }
 

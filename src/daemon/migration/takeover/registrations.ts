@@ -1,6 +1,5 @@
 import { createHash } from "node:crypto";
 import {
-  buildMaintenanceCheck,
   getCheckType,
   type PersistedCheck,
   type PersistedService,
@@ -13,6 +12,7 @@ import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, asString, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import {
+  buildMaintenanceCheck,
   type CheckDefinition,
   convertDurationsToNs,
   decodeCheckDefinition,

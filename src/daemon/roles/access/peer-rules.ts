@@ -84,6 +84,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "History.Purge": createAdminOnlyRule,
   "Catalog.Register": open,
   "Catalog.Deregister": open,
+  "Catalog.Maintain": open,
   "Catalog.Dismiss": open,
   "Catalog.Datacenters": open,
   "Catalog.Nodes": open,

@@ -14,6 +14,7 @@ import {
   KVORUM_ROLE_TAG,
   LAN_TIMING,
   loadInitialGossipKeys,
+  MAINTENANCE_TAG,
   type MergeGuard,
   type PoolKind,
   PSK_TAG,
@@ -214,7 +215,7 @@ function addKvorumTags(
   config: RuntimeConfig,
   hasKey: boolean,
 ): ReadonlyMap<string, string> {
-  const marked = new Map(tags);
+  const marked = new Map(tags).set(MAINTENANCE_TAG, "1");
   if (isRelaying(config)) marked.set("role", "node").set(KVORUM_ROLE_TAG, "relay");
   if (config.server) marked.set(KVORUM_ROLE_TAG, "server");
   if (hasKey) marked.set(PSK_TAG, "1");

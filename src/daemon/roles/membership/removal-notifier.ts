@@ -3,14 +3,13 @@ import type { GossipUserEvent } from "../../../cluster/gossip/index.ts";
 import type { Logger } from "../../../lib/platform/index.ts";
 import type { MaybeAsync } from "../../../lib/util/async/maybe-async.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
-import type { MethodRequest, RpcBackend } from "../../../model/index.ts";
-
-/**
- * The gossip event that notifies an agent that one of its services or checks was removed from the
- * catalog. Other agents ignore it.
- */
-const REMOVED_EVENT = "kvorum:removed";
+import { isJsonObject } from "../../../lib/util/json.ts";
+import {
+  encodeRemovalEvent,
+  type MethodRequest,
+  REMOVED_EVENT,
+  type RpcBackend,
+} from "../../../model/index.ts";
 
 /**
  * Notifies an agent when one of its services or checks is removed from the catalog. This is only an
@@ -77,9 +76,7 @@ export class CatalogRemovalNotifier {
       return;
     }
     try {
-      const payload = Buffer.from(
-        writeJson({ Node: node, ServiceID: serviceId, CheckID: serviceId === "" ? checkId : "" }),
-      );
+      const payload = encodeRemovalEvent({ node, serviceId, checkId });
       await this.#inner.call("Event.Fire", { name: REMOVED_EVENT, payload, options });
     } catch (error) {
       // The removal itself succeeded, and the affected agent will detect it during its next full

@@ -1,12 +1,13 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { mapValues } from "../../../lib/util/objects.ts";
 import { isValidIdentityName } from "../../../model/acl/index.ts";
-import type {
-  AclBindingRuleRow,
-  AclPermissions,
-  AclQueryResult,
-  MethodRequest,
-  WriteOrigin,
+import {
+  type AclBindingRuleRow,
+  type AclPermissions,
+  type AclQueryResult,
+  type MethodRequest,
+  shortenName,
+  type WriteOrigin,
 } from "../../../model/index.ts";
 import { createUnknownTokenError, throwPermissionDenied } from "../../access/authorization.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
@@ -53,6 +54,7 @@ export async function login(
     description: `token created via login${metaSuffix}`,
     local: method.tokenLocality !== "global",
     authMethod,
+    ...(identity.name !== "" && { loginIdentity: shortenName(identity.name) }),
     expiresAt,
     legacyType: "",
     legacyRules: "",

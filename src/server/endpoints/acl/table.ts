@@ -1,6 +1,11 @@
 import { waitForTimeSlice } from "../../../lib/platform/index.ts";
 import { assertNever } from "../../../lib/util/assert.ts";
-import type { AclQueryResult, MethodRequest, WriteOrigin } from "../../../model/index.ts";
+import {
+  type AclQueryResult,
+  findAclWriteTarget,
+  type MethodRequest,
+  type WriteOrigin,
+} from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { deleteAuthMethod, writeAuthMethod, writeBindingRule } from "./methods.ts";
 import { deletePolicy, deleteRole, writePolicy, writeRole } from "./policies.ts";
@@ -12,7 +17,7 @@ import {
   writeLegacyToken,
   writeToken,
 } from "./tokens.ts";
-import { deleteAclRow } from "./write.ts";
+import { checkExpectedIndex, deleteAclRow } from "./write.ts";
 
 /** Longer rules are parsed in a time slice, so that many at once do not add up to a stall. */
 const MAX_INLINE_RULE_CHARS = 1024;
@@ -22,6 +27,10 @@ export async function writeAcl(
   origin: WriteOrigin,
   { input, options }: MethodRequest<"Acl.Write">,
 ): Promise<AclQueryResult> {
+  // The handlers would refuse a missing row with another error.
+  const target = findAclWriteTarget(input);
+  if (target !== undefined && context.state.acl.get(target.table, target.id).value === undefined)
+    checkExpectedIndex(origin, undefined);
   switch (input.kind) {
     case "token":
       return writeToken(context, origin, input.token, input.isNew);

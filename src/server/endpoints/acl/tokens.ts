@@ -48,6 +48,7 @@ export async function writeToken(
     legacyType: "",
     legacyRules: "",
     ...(found?.swarmNode === undefined ? {} : { swarmNode: found.swarmNode }),
+    ...(found?.loginIdentity === undefined ? {} : { loginIdentity: found.loginIdentity }),
   } as const;
   return writeAclRow(context, origin, { table: "aclTokens", seen: found?.modifyIndex ?? 0, put });
 }

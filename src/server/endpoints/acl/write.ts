@@ -1,5 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
+  ACL_CONFLICT_MESSAGE,
   type AclChange,
   type AclQueryResult,
   type AclTable,
@@ -52,6 +53,15 @@ function labelChange({ state }: ServerContext, change: AclChange): WriteLabel {
   return isUpkeep ? labelUpkeep("cluster", change.table) : DATA_WRITE;
 }
 
+/** Throws an error with code `conflict` if the caller has seen another version of a row. */
+export function checkExpectedIndex(
+  { expectedIndex }: WriteOrigin,
+  index: number | undefined,
+): void {
+  if (expectedIndex !== undefined && expectedIndex !== (index ?? 0))
+    throw new KvorumError("conflict", ACL_CONFLICT_MESSAGE);
+}
+
 function createConflictError(): KvorumError {
   return new KvorumError("conflict", "The ACL data was modified concurrently; try again");
 }
@@ -87,6 +97,7 @@ export async function writeAclRow(
   change: Extract<AclChange, { readonly put: unknown }>,
 ): Promise<AclQueryResult> {
   const subject = { table: change.table, id: change.put.id };
+  checkExpectedIndex(origin, change.seen);
   await writeAcl(context, origin.withNote({ subject }), [change]);
   return readAclRow(context.state, change.table, change.put.id);
 }
@@ -106,9 +117,12 @@ export async function deleteAclRow(
   listDependentChanges: (limit: number) => readonly AclChange[] = () => [],
 ): Promise<void> {
   for (let conflicts = 0; conflicts < MAX_ACL_DELETE_CONFLICTS; ) {
+    const row = context.state.acl.get(table, id).value;
+    if (row !== undefined) checkExpectedIndex(origin, row.modifyIndex);
+    const seen = row && origin.expectedIndex;
     const changes = listDependentChanges(MAX_ACL_BATCH_CHANGES);
     const isLast = changes.length < MAX_ACL_BATCH_CHANGES;
-    const batch = isLast ? [{ table, seen: undefined, delete: id }, ...changes] : changes;
+    const batch = isLast ? [{ table, seen, delete: id }, ...changes] : changes;
     const batchOrigin = isLast ? origin.withNote({ response: undefined }) : SAFE_TO_REPEAT;
     if (!(await tryWriteAcl(context, batchOrigin, batch))) conflicts += 1;
     else if (isLast) return;

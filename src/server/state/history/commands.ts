@@ -23,6 +23,7 @@ import type { StateTables } from "../tables/tables.ts";
 import type { WriteTx } from "../tx.ts";
 import { ENTRY_COPY_COST, iterateUnder, listOverlappingRules } from "./record.ts";
 import type { HistoryRow } from "./tables.ts";
+import { releaseName } from "./writer-names.ts";
 
 /** The leader checks every rule several times a second. */
 const MAX_RETENTION_RULES = 256;
@@ -81,7 +82,7 @@ function setRule({ tables, index, stamp }: WriteTx, { prefix, limits }: RetainCo
     );
   if (limits === undefined) {
     tables.retention.remove(prefix);
-    tables.history.rows.deletePrefix(prefix);
+    deleteHistory(tables, prefix);
     return;
   }
   if (rule === undefined && tables.retention.rows.size >= MAX_RETENTION_RULES)
@@ -96,6 +97,11 @@ function setRule({ tables, index, stamp }: WriteTx, { prefix, limits }: RetainCo
     ...(rule && omitShortage(rule)),
     ...limits,
   });
+}
+
+function deleteHistory({ history, writerNames }: StateTables, prefix: string): void {
+  history.rows.deletePrefix(prefix);
+  writerNames.rows.deletePrefix(prefix);
 }
 
 function omitShortage({ shortenedBy: _, ...rule }: RetentionRule): RetentionRule {
@@ -124,6 +130,7 @@ function* trim(
   for (const row of iterateOldestRows(tables, prefix)) {
     if (row.index > upTo) break;
     last = tables.history.remove(row.id);
+    releaseName(tables.writerNames, prefix, row);
     yield 1 + row.before.length * ENTRY_COPY_COST;
   }
   if (last === undefined) return;
@@ -141,13 +148,15 @@ function* trim(
 function* purge(tables: StateTables, purged: KeySelection): Steps {
   const { history } = tables;
   for (const rule of listOverlappingRules(tables, purged.key)) {
-    if (selectsKey(purged, rule.prefix, true)) history.rows.deletePrefix(rule.prefix);
+    if (selectsKey(purged, rule.prefix, true)) deleteHistory(tables, rule.prefix);
     for (const row of iterateUnder(history.rows.freeze(), rule.prefix)) {
       const before = row.before.filter(({ key }) => !selectsKey(purged, key));
       const isPrefix = row.action === "delete-tree" || row.action === "purge-tree";
       const isPurged = selectsKey(purged, row.key, isPrefix);
-      if (isPurged) history.remove(row.id);
-      else if (before.length < row.before.length) history.put({ ...row, before });
+      if (isPurged) {
+        history.remove(row.id);
+        releaseName(tables.writerNames, rule.prefix, row);
+      } else if (before.length < row.before.length) history.put({ ...row, before });
       yield (isPurged ? 1 : ENTRY_COPY_COST) + row.before.length * ENTRY_COPY_COST;
     }
   }
@@ -163,4 +172,10 @@ export function* restartHistory({ restored, index, timeMs = 0 }: Restore): Steps
     restored.retention.put({ ...omitShortage(rule), startIndex: index, startTimeMs: timeMs });
     yield 1;
   }
+}
+
+/** Deletes the names in a restored state, whose history starts again. */
+export function* forgetWriterNames({ writerNames }: StateTables): Steps {
+  writerNames.rows.deletePrefix("");
+  yield 1;
 }

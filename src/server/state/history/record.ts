@@ -2,12 +2,14 @@ import { getPrefixRangeEnd, type TreeView } from "../../../lib/util/collections/
 import type { KeyEvent, KvEntry, RetentionRule } from "../../../model/index.ts";
 import type { Change, KeyChange } from "../change-log.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "../limits.ts";
+import { REPLAY_RULES } from "../replay-rules.ts";
 import { measureKvEntry } from "../size.ts";
 import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
 import type { WriteTx } from "../tx.ts";
 import type { WriteStamp } from "../write-stamp.ts";
 import { buildHistoryId, type UndoRecord } from "./tables.ts";
+import { findCurrentName, retainName } from "./writer-names.ts";
 
 /** Copying a reference to an entry costs about a tenth of changing a row. */
 export const ENTRY_COPY_COST = 0.1;
@@ -35,6 +37,18 @@ export function* iterateUnder<Row>(tree: TreeView<Row>, prefix: string): Generat
 export function toUndoRecord(
   change: Exclude<Change, { readonly kind: "instance" }>,
   index: number,
+  stamp: WriteStamp,
+  prefix: string,
+): UndoRecord {
+  const record = describeChange(change, index, stamp, prefix);
+  // A read that began before a purge learns of it from the erased changes, without its writer.
+  if (change.kind === "erased") return { ...record, writer: "" };
+  return stamp.message === undefined ? record : { ...record, message: stamp.message };
+}
+
+function describeChange(
+  change: Exclude<Change, { readonly kind: "instance" }>,
+  index: number,
   { timeMs, writer }: WriteStamp,
   prefix: string,
 ): UndoRecord {
@@ -43,10 +57,8 @@ export function toUndoRecord(
     return { index, timeMs, writer, action: "delete-tree", key: change.prefix, before };
   }
   if (change.kind !== "key") {
-    // A read that began before a purge learns of it from the erased changes, without its writer.
-    const stamp = { timeMs, writer: change.kind === "purge" ? writer : "" };
     const action = change.recurse ? "purge-tree" : "purge";
-    return { index, ...stamp, action, key: change.key, before: [] };
+    return { index, timeMs, writer, action, key: change.key, before: [] };
   }
   const before = change.before === undefined ? [] : [change.before];
   return { index, timeMs, writer, action: getAction(change), key: change.key, before };
@@ -61,7 +73,10 @@ function getAction({ before, after, cause }: KeyChange): KeyEvent["action"] {
 }
 
 /** Stores a command's changes under the prefixes that have durable history. */
-export function* recordHistory({ tables, changes, index, stamp }: WriteTx): Steps {
+export function* recordHistory(tx: WriteTx): Steps {
+  const { tables, changes, index, stamp } = tx;
+  const keepsNames = tx.recordedVersion >= REPLAY_RULES.attribution;
+  const writerName = findCurrentName(tables.objects, stamp.writer);
   let position = 0;
   for (const change of changes) {
     if (change.kind === "instance") continue;
@@ -75,6 +90,7 @@ export function* recordHistory({ tables, changes, index, stamp }: WriteTx): Step
       for (const before of splitEntries(undo.before)) {
         if (isTree && before.length === 0) continue;
         tables.history.put({ id: buildHistoryId(rule.prefix, index, position++), ...undo, before });
+        if (keepsNames) retainName(tables.writerNames, rule.prefix, undo, writerName);
         yield 1 + before.length * ENTRY_COPY_COST;
       }
     }

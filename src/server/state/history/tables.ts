@@ -26,7 +26,7 @@ export interface UndoRecord extends KeyEvent {
 }
 
 /** A large `delete-tree` takes several consecutive rows. */
-export interface HistoryRow extends UndoRecord {
+export interface HistoryRow extends Omit<UndoRecord, "writerName"> {
   readonly id: string;
   readonly before: readonly KvEntry[];
 }
@@ -43,6 +43,7 @@ const historyRowSchema = record<HistoryRow>({
   index: integerSchema,
   timeMs: integerSchema,
   writer: stringSchema,
+  message: optional(stringSchema),
   action: oneOf(...KEY_ACTIONS),
   key: byteStringSchema,
   before: list(
@@ -83,10 +84,11 @@ export const HISTORY_TABLE: TableDefinition<HistoryRow> = {
   measure: measureHistoryRow,
 };
 
-export function measureHistoryRow(id: string, { key, writer, before }: HistoryRow): number {
+export function measureHistoryRow(id: string, row: HistoryRow): number {
+  const { key, writer, message = "", before } = row;
   return before.reduce(
     (bytes, entry) => bytes + measureKvEntry(entry.key, entry),
-    ROW_OVERHEAD_BYTES + id.length + key.length + writer.length,
+    ROW_OVERHEAD_BYTES + id.length + key.length + writer.length + message.length,
   );
 }
 

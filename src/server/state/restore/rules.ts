@@ -1,6 +1,6 @@
 // Declares what a restore does with each table. Every server applies these rules at the same log
 // entry, so a change to their result must depend on the log version.
-import { restartHistory } from "../history/commands.ts";
+import { forgetWriterNames, restartHistory } from "../history/commands.ts";
 import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
 import type { Steps } from "../steps.ts";
 import { markTombstonesRestored } from "../tables/catalog-tombstones.ts";
@@ -67,6 +67,7 @@ const STORE_RULES: Readonly<Record<StoreTableName, "backup" | Merge>> = {
   retention: "backup",
   receipts: "backup",
   history: restartHistory,
+  writerNames: ({ restored }) => forgetWriterNames(restored),
   removals: ({ restored }) => markTombstonesRestored(restored),
   objects: mergeObjectTables,
 };

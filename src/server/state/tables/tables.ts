@@ -1,5 +1,6 @@
 import type { SavePoint } from "../../../lib/util/collections/cow-tree.ts";
 import { HISTORY_TABLE, RETENTION_RULES_TABLE } from "../history/tables.ts";
+import { WRITER_NAMES_TABLE } from "../history/writer-names.ts";
 import { ObjectTableStore } from "../objects/trees.ts";
 import { ReceiptTable } from "../receipts/table.ts";
 import {
@@ -51,6 +52,7 @@ export class StateTables {
   readonly objects = new ObjectTableStore();
   readonly retention = new Table(RETENTION_RULES_TABLE);
   readonly history = new Table(HISTORY_TABLE);
+  readonly writerNames = new Table(WRITER_NAMES_TABLE);
   readonly receipts = new ReceiptTable();
   readonly kv = new Table(KV_TABLE);
   readonly #trees = this.stored.flatMap(([, { trees }]) => trees);

@@ -14,7 +14,8 @@ const ROUTES = {
     GET /v1/session/info/*session; GET /v1/session/node/*node; GET /v1/session/list;
     PUT /v1/catalog/register; PUT /v1/catalog/deregister; GET /v1/catalog/datacenters;
     GET /v1/catalog/nodes; GET /v1/catalog/services; GET /v1/catalog/service/*service;
-    PUT /v1/catalog/dismiss/*service; GET /v1/catalog/connect/*service; GET /v1/catalog/node/*node;
+    PUT /v1/catalog/dismiss/*service; PUT /v1/catalog/maintenance/*node;
+    GET /v1/catalog/connect/*service; GET /v1/catalog/node/*node;
     GET /v1/catalog/node-services/*node; GET /v1/health/node/*node;
     GET /v1/health/checks/*service; GET /v1/health/state/*state; GET /v1/health/service/*service;
     GET /v1/health/connect/*service; GET /v1/health/services; GET /v1/internal/ui/nodes;
@@ -109,7 +110,8 @@ const METHODS = {
     KV.Lifetime;
     KV.Apply; KV.Get; KV.List; KV.Keys; Session.Create; Session.Destroy; Session.Renew;
     Session.Get; Session.List; Session.Node; Txn.Apply; Txn.Read; Catalog.Register;
-    Catalog.Deregister; Catalog.Dismiss; Catalog.Datacenters; Catalog.Nodes; Catalog.Services;
+    Catalog.Deregister; Catalog.Dismiss; Catalog.Maintain; Answers.Renew; Answers.Wait;
+    Catalog.Datacenters; Catalog.Nodes; Catalog.Services;
     Catalog.ServiceNodes; Catalog.NodeServices; Health.Node; Health.Checks; Health.State;
     Health.ServiceNodes; Health.Instances; Internal.Nodes; Internal.Node; Internal.Services;
     Coordinate.Update; Coordinate.ListNodes; Coordinate.Node; Coordinate.Datacenters;

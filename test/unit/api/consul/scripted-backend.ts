@@ -141,6 +141,7 @@ const DEFAULTS: Required<Script> = {
   "Txn.Read": () => ({ value: { results: [], errors: [] }, meta: META }),
   "Catalog.Register": () => undefined,
   "Catalog.Deregister": () => undefined,
+  "Catalog.Maintain": () => true,
   "Catalog.Dismiss": () => true,
   "Catalog.Datacenters": () => ["dc1"],
   "Catalog.Nodes": () => ({ value: [NODE], meta: META }),

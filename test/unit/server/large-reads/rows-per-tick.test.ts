@@ -44,6 +44,9 @@ const CONFIG_MAPS = { target: { kind: "ConfigMap", namespace: "", name: "" } };
 
 /** Values that select as many rows as possible. Each method's schema picks its own fields. */
 const FIELDS = {
+  tracker: "",
+  acknowledged: 0,
+  floor: { index: 0 },
   ...fill("prefix separator near datacenter namespace after of journal", ""),
   ...fill("tags kinds objects reports copies avoided names failures", []),
   ...fill("connect onlyPassing descending values", false),

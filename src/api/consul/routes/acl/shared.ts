@@ -11,16 +11,15 @@ import type {
   AclWriteRequest,
   ReadMeta,
 } from "../../../../model/index.ts";
+import { findAclWriteTarget } from "../../../../model/index.ts";
 import { describeAclRows } from "../../audited-objects.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
 import {
-  callBackend,
   parseReadOptions,
   READ_PARAMETERS,
   readFromBackend,
   readListFromBackend,
-  WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
@@ -34,6 +33,7 @@ import {
   textResponse,
 } from "../../responses/route-response.ts";
 import { pathParam, type Route, type RouteContext, type RouteParameter } from "../../route.ts";
+import { ACL_WRITE_PARAMETERS, parseAclWriteOptions } from "./write-options.ts";
 
 const ACL_DISABLED = "ACL support disabled";
 
@@ -216,18 +216,20 @@ export function createAclWriteRoute<T extends AclTable, Input>(
   return createAclRoute({
     method: "PUT",
     ...head,
-    parameters: [...(head.parameters ?? []), ...WRITE_PARAMETERS],
+    parameters: [...(head.parameters ?? []), ...ACL_WRITE_PARAMETERS],
     body: createJsonBodyRule(codec.fields),
     responses: {
       200: "The created or updated entry",
       400: "The request body is invalid",
+      409: "The entry does not have the index of `cas`",
       500: "A field is invalid",
     },
     async handle(call, context) {
       const decoded = decodeAclBody(call, codec.decode, codec.errorPrefix);
       const input = toAclWrite(decoded, call);
       await codec.validate?.(decoded, call, context);
-      const found = await callBackend(call, context, "Acl.Write", { input });
+      const options = await parseAclWriteOptions(call, context, findAclWriteTarget(input));
+      const found = await context.backend.call("Acl.Write", { input, options });
       call.audit?.add(describeAclRows("write", found));
       return respondWithFirstAclRow(found, codec.table, codec.write);
     },
@@ -255,10 +257,11 @@ export function createAclDeleteRoute(
     description,
     parameters: [
       pathParam(path.slice(path.indexOf("*") + 1), "The ID or name of the entry to delete"),
-      ...WRITE_PARAMETERS,
+      ...ACL_WRITE_PARAMETERS,
     ],
     responses: {
       200: "true, even if the entry did not exist",
+      409: "The entry does not have the index of `cas`",
       500: "Built-in entries cannot be deleted",
     },
     async handle(call, context) {
@@ -272,7 +275,9 @@ export function createAclDeleteRoute(
         );
         if (found !== undefined) call.audit.add(describeAclRows("delete", found.value));
       }
-      await callBackend(call, context, "Acl.Delete", { table, id: call.name });
+      const target = { table, id: call.name };
+      const options = await parseAclWriteOptions(call, context, target);
+      await context.backend.call("Acl.Delete", { ...target, options });
       return TRUE_RESPONSE;
     },
   });

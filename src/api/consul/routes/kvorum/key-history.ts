@@ -38,8 +38,15 @@ import {
 } from "../../../../model/index.ts";
 import { describeKeyOperation } from "../../audited-objects.ts";
 import { decodeBody, decodeRequest } from "../../body.ts";
+import { addChangeMessage, MESSAGE_PARAMETER } from "../change-message.ts";
 import { MAX_JSON_BYTES } from "../../limits.ts";
-import { callPaged, parseDurationParamMs, parseLimitParam, WRITE_PARAMETERS } from "../../reads.ts";
+import {
+  callPaged,
+  parseDurationParamMs,
+  parseLimitParam,
+  parseWriteOptions,
+  WRITE_PARAMETERS,
+} from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { respondWithList } from "../../responses/list-response.ts";
 import { jsonResponse, TRUE_RESPONSE } from "../../responses/route-response.ts";
@@ -73,7 +80,7 @@ export const keyHistoryRoutes: readonly Route[] = [
     description: "List the changes of a key or prefix, newest first",
     parameters: [...SELECTION, queryParam("limit", "integer", "Maximum number of rows")],
     responses: {
-      200: "Rows with Index, Time, Writer, Action, Key, and Value and Flags or Count. The rows of a bulk write have its ID as Change, and those of a task name its Service. A complete list ends with the Action `start`, or with a `purge` or `purge-tree` of all selected keys",
+      200: "Rows with Index, Time, Writer, Action, Key, and Value and Flags or Count. WriterName, Message and ExpiresAfterMs are present if set. The rows of a bulk write have its ID as Change, and those of a task name its Service. A complete list ends with the Action `start`, or with a `purge` or `purge-tree` of all selected keys",
     },
     async handle(call, context) {
       const request = { ...parseSelection(call), limit: parseLimitParam(call) };
@@ -85,10 +92,10 @@ export const keyHistoryRoutes: readonly Route[] = [
     method: "DELETE",
     path: "/v1/kv-history/versions/*key",
     description: "Purge the history of a key or prefix",
-    parameters: SELECTION,
+    parameters: [...SELECTION, MESSAGE_PARAMETER],
     responses: { 200: "`true`" },
     async handle(call, context) {
-      await callPaged(call, context, "History.Purge", parseSelection(call));
+      await callWithMessage(call, context, "History.Purge", parseSelection(call));
       return TRUE_RESPONSE;
     },
   },
@@ -136,6 +143,7 @@ export const keyHistoryRoutes: readonly Route[] = [
         "A name of up to 21 lowercase letters, digits and hyphens. A change that follows an unfinished one with the same name is undone together with it. `undo-ID` names the undo of a change",
       ),
       queryParam("atomic", "presence", "Write nothing if any key is locked or has changed"),
+      MESSAGE_PARAMETER,
     ],
     body: {
       kind: "collect",
@@ -184,7 +192,7 @@ export const keyHistoryRoutes: readonly Route[] = [
       queryParam("limit", "integer", `Maximum number of rows. Defaults to ${DEFAULT_CHANGE_LIMIT}`),
     ],
     responses: {
-      200: "Rows with Change, Index, Time, Writer, Kind (`bulk`, `set`, `delete`, `delete-tree` or `transaction`), the first Key, the Count of writes, and Unfinished. An undo names the change that it Reverts",
+      200: "Rows with Change, Index, Time, Writer, Kind (`bulk`, `set`, `delete`, `delete-tree` or `transaction`), the first Key, the Count of writes, and Unfinished. WriterName and Message are present if set. An undo names the change that it Reverts",
     },
     async handle(call, context) {
       const limit = parseLimitParam(call) || DEFAULT_CHANGE_LIMIT;
@@ -218,6 +226,7 @@ export const keyHistoryRoutes: readonly Route[] = [
         "presence",
         "Revert the other keys even if some are locked or have changed since",
       ),
+      MESSAGE_PARAMETER,
     ],
     responses: {
       200: "`Restored`: the number of reverted keys, which is 0 if a conflict prevented an atomic undo. `Conflicts` and `Purged`: the names that could not be reverted",
@@ -303,7 +312,7 @@ async function restoreKeys(
   let attempted = batch.writes;
   try {
     const request = { ...batch, prefix: call.rest };
-    const conflicts = await callPaged(call, context, "History.Restore", request);
+    const conflicts = await callWithMessage(call, context, "History.Restore", request);
     if (audit === undefined || conflicts.length === 0) return conflicts;
     const skipped = new Set(conflicts);
     attempted = batch.atomic ? [] : attempted.filter((op) => !("key" in op && skipped.has(op.key)));
@@ -312,6 +321,16 @@ async function restoreKeys(
   } finally {
     audit?.add(attempted.flatMap(describeKeyOperation));
   }
+}
+
+async function callWithMessage<M extends "History.Restore" | "History.Purge">(
+  call: HttpApiRequest,
+  context: RouteContext,
+  method: M,
+  fields: Omit<MethodRequest<M>, "options">,
+): Promise<MethodResponse<M>> {
+  const options = addChangeMessage(call, parseWriteOptions(call, context));
+  return context.backend.call(method, { ...fields, options } as MethodRequest<M>, call.onGone);
 }
 
 function readUndo(
@@ -417,8 +436,16 @@ function describeWrite({
   index,
   timeMs,
   writer,
-}: Pick<KeyVersion, "index" | "timeMs" | "writer">): JsonObject {
-  return { Index: index, Time: timeMs === 0 ? null : formatGoJsonTime(timeMs), Writer: writer };
+  writerName,
+  message,
+}: Pick<KeyVersion, "index" | "timeMs" | "writer" | "writerName" | "message">): JsonObject {
+  return {
+    Index: index,
+    Time: timeMs === 0 ? null : formatGoJsonTime(timeMs),
+    Writer: writer,
+    ...(writerName && { WriterName: writerName }),
+    ...(message && { Message: message }),
+  };
 }
 
 function writeVersion(version: KeyVersion): string {
@@ -429,6 +456,7 @@ function writeVersion(version: KeyVersion): string {
     Action: action,
     Key: byteStringToUtf8(key),
     ...(entry && { Value: byteStringToBase64(entry.value), Flags: entry.flags }),
+    ...(entry?.expiresAfterMs !== undefined && { ExpiresAfterMs: entry.expiresAfterMs }),
     ...(count !== undefined && { Count: count }),
     ...(changeId !== undefined && { Change: changeId }),
   });

@@ -81,6 +81,17 @@ export const STORE_SAMPLES: SampleTable = {
       return INSTANCE;
     },
   },
+  "Catalog.Maintain": {
+    "catalog.register": async (server) => {
+      await register(server);
+      return { ...INSTANCE, enable: true, reason: "" };
+    },
+    "catalog.remove": async (server) => {
+      await register(server);
+      await server.call("Catalog.Maintain", { ...INSTANCE, enable: true, reason: "" });
+      return { ...INSTANCE, enable: false, reason: "" };
+    },
+  },
   "Catalog.Dismiss": {
     "catalog.dismiss": async (server) => {
       await register(server);

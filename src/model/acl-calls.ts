@@ -123,3 +123,36 @@ export function findAclWriteTarget(
   if (input.kind === "policy") return { table: "aclPolicies", id: input.policy.id };
   return input.kind === "role" ? { table: "aclRoles", id: input.role.id } : undefined;
 }
+
+/** The answer to whether a token, policy or role allows an access. */
+export interface AccessExplanation {
+  readonly isAllowed: boolean;
+  /**
+   * What decides. `management` is a legacy management token, and `no-host-policy` means that a
+   * missing `host` rule allows the access, because `acl.enable_host_policy` is not set.
+   */
+  readonly reason: "rule" | "default-policy" | "management" | "no-host-policy" | "expired";
+  /** The deciding rule, merged from all policies that have it. */
+  readonly rule: ExplainedRule | undefined;
+  /** The grants that contain exactly that rule. */
+  readonly sources: readonly RuleSource[];
+  /** The token's accessor ID, or empty for a policy or role. */
+  readonly accessorId: string;
+  readonly datacenter: string;
+  readonly defaultPolicy: "allow" | "deny";
+}
+
+interface ExplainedRule {
+  /** Such as `key_prefix` or `operator`. */
+  readonly keyword: string;
+  /** Undefined for a resource without names. */
+  readonly name: string | undefined;
+  readonly access: string;
+}
+
+export interface RuleSource {
+  readonly kind: "policy" | "service-identity" | "node-identity" | "templated-policy" | "legacy";
+  readonly name: string;
+  /** The role through which the token has the grant, or empty. */
+  readonly role: string;
+}

@@ -16,6 +16,7 @@ import {
   unknownSchema,
 } from "../lib/util/schema.ts";
 import type {
+  AccessExplanation,
   AclQueryResult,
   AclReplicationStatus,
   ResolvedTokenPermissions,
@@ -490,6 +491,21 @@ export const RPC_METHODS = {
   ),
   /** Returns the caller's token. */
   "Acl.Self": defineMethod(ACL_READ, {}, returns<AclQueryResult>()),
+  /**
+   * Reports whether an access is allowed, and which rule decides. `of` is the accessor ID of a
+   * token, or the name of a policy or role.
+   */
+  "Acl.Explain": defineMethod(
+    { ...LEADER_QUERY, rateLimits: "all" },
+    {
+      subject: oneOf("self", "token", "policy", "role"),
+      of: stringSchema,
+      resource: stringSchema,
+      name: stringSchema,
+      access: oneOf("read", "list", "write"),
+    },
+    returns<AccessExplanation>(),
+  ),
   /** Returns the written row. */
   "Acl.Write": defineMethod(DISCOVERY_WRITE, { input: aclWriteSchema }, returns<AclQueryResult>()),
   /** Deletes a row by ID. Succeeds even if the row does not exist. */

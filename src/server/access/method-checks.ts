@@ -238,6 +238,11 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Acl.Introduce": OPEN, // authenticated by a signed token
   "Acl.Login": OPEN,
   "Acl.Logout": OPEN,
+  // A caller may ask about its own token, as with Acl.Self and Acl.Resolve.
+  "Acl.Explain": {
+    authorize: ({ authorizer }, { subject }) =>
+      requirePermission(subject === "self" || authorizer.allowsGlobal("acl", "read")),
+  },
   ...WORKLOAD_ACL_CHECKS,
   // These return only the numbers of answers, whose reads were authorized.
   "Answers.Renew": OPEN,

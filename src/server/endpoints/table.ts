@@ -42,6 +42,7 @@ import { readWriteMark } from "../writes/run-once.ts";
 import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
 import { createMissingBuiltInPolicies } from "./acl/built-in-policies.ts";
+import { explainAccess } from "./acl/explain.ts";
 import { login, logout } from "./acl/login.ts";
 import { addressToPrimary, shouldForwardToPrimary } from "./acl/primary.ts";
 import { deleteAcl, writeAcl } from "./acl/table.ts";
@@ -176,6 +177,7 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
       ? (replicator.primary?.call("Acl.Delete", addressToPrimary(request)) ??
         deleteAcl(context, origin, request))
       : deleteAcl(context, origin, request),
+  "Acl.Explain": ({ context }, request) => explainAccess(context, request),
   "Acl.Replication": ({ replicator }) => replicator.status,
   "Acl.Bootstrap": async ({ context, replicator }, request, origin) =>
     replicator.primary?.call("Acl.Bootstrap", addressToPrimary(request)) ??

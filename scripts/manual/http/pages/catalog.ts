@@ -100,6 +100,17 @@ export const CATALOG_PAGE: Page = {
         { title: "List the valid values of `dc`", request: "GET /v1/catalog/datacenters" },
       ],
     },
+    "PUT /v1/catalog/maintenance/*node": {
+      details: "The node's agent need not be running.",
+      permission: "`node:write`, or `service:write` for an instance",
+      bodies: { 200: json(BOOLEAN) },
+      examples: [
+        {
+          title: "Take `db-host` out of discovery",
+          request: "PUT /v1/catalog/maintenance/db-host?enable=true&reason=Upgrade",
+        },
+      ],
+    },
     "PUT /v1/catalog/deregister": {
       details:
         "An instance or check is [also removed from its agent](../services.md#permanent-deregistration). A node returns if its agent still runs.",
@@ -117,17 +128,6 @@ export const CATALOG_PAGE: Page = {
           title: "Remove the node",
           request: "PUT /v1/catalog/deregister",
           body: { Node: "db-host" },
-        },
-      ],
-    },
-    "PUT /v1/catalog/maintenance/*node": {
-      details: "The node's agent need not be running.",
-      permission: "`node:write`, or `service:write` for an instance",
-      bodies: { 200: json(BOOLEAN) },
-      examples: [
-        {
-          title: "End a maintenance that has not been started",
-          request: "PUT /v1/catalog/maintenance/node-1?enable=false",
         },
       ],
     },

@@ -17,7 +17,6 @@ import {
   writeSingleKvEntryList,
 } from "../../../model/index.ts";
 import { describeKeyOperation } from "../audited-objects.ts";
-import { addChangeMessage, MESSAGE_PARAMETER } from "./change-message.ts";
 import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
 import { createKeyWriteCheck } from "../ignored-parameters.ts";
 import { type KeyListFormat, parseKeyRange, respondWithKeys } from "../key-pages.ts";
@@ -43,6 +42,7 @@ import {
   type RouteResponse,
 } from "../responses/route-response.ts";
 import { pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
+import { addChangeMessage, MESSAGE_PARAMETER } from "./change-message.ts";
 
 /**
  * A KV value that is sent with chunked encoding may be up to this many times the KV size limit.

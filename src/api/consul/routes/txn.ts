@@ -12,7 +12,6 @@ import {
 } from "../../../model/index.ts";
 import { describeTxnOperation } from "../audited-objects.ts";
 import { decodeBody } from "../body.ts";
-import { addChangeMessage, MESSAGE_PARAMETER } from "./change-message.ts";
 import { IDEMPOTENCY_PARAMETERS, parseKeyedWriteOptions } from "../idempotency.ts";
 import { addLiveAgentWarning } from "../live-agent.ts";
 import { parseReadOptions, READ_PARAMETERS, readListFromBackend } from "../reads.ts";
@@ -23,6 +22,7 @@ import {
   jsonResponse,
 } from "../responses/route-response.ts";
 import type { Route, RouteContext } from "../route.ts";
+import { addChangeMessage, MESSAGE_PARAMETER } from "./change-message.ts";
 
 /** Maximum number of operations per transaction, as in Consul. */
 const MAX_OPS = 128;

@@ -127,6 +127,7 @@ export const PEER_AUTHORIZATION_RULES: {
 
   "Acl.Self": open,
   "Acl.Resolve": open,
+  "Acl.Explain": open,
   "Acl.Replication": open,
   "Acl.Login": open,
   "Acl.Logout": open,

@@ -39,7 +39,8 @@ const ROUTES = {
     GET /v1/changes/kv/*prefix; GET /v1/changes/service/*service;
     GET /v1/coordinate/nodes; GET /v1/coordinate/node/*node; PUT /v1/coordinate/update;
     GET /v1/acl/token/self; POST /v1/acl/login; POST /v1/acl/logout; GET /v1/acl/replication;
-    POST /v1/internal/acl/authorize; GET /v1/agent/connect/ca/roots;
+    POST /v1/internal/acl/authorize; POST /v1/internal/acl/explain;
+    GET /v1/agent/connect/ca/roots;
     GET /v1/agent/connect/ca/leaf/*name; GET /v1/connect/ca/roots;
     GET,PUT /v1/connect/ca/configuration; GET,POST /v1/discovery-chain/*name;
     POST /v1/agent/connect/authorize; GET /v1/catalog/gateway-services/*name;

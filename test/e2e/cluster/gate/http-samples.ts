@@ -56,6 +56,7 @@ const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
   [/check\/register/, { Name: "web", TTL: "1h" }],
   [/check\/update/, { Status: "critical" }],
   [/coordinate/, COORDINATE],
+  [/acl\/explain/, { Access: "read", Resource: "key", Policy: "global-management" }],
   [/acl\/update/, { ID: randomUUID() }],
   [/service\/register|policy|role|auth-method/, { Name: "web" }],
 ];

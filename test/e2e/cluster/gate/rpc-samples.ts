@@ -35,6 +35,14 @@ export function buildRpcSample(
   { ids, server, agentId = "other" }: SampleTargets,
 ): Readonly<Record<string, unknown>> {
   if (method === "Status.Recovery") return { step: "examine", from: agentId, secret: "other" };
+  if (method === "Acl.Explain")
+    return {
+      subject: "policy",
+      of: "global-management",
+      resource: "key",
+      name: "",
+      access: "read",
+    };
   const { address } = server;
   const write = { verb: "set", key: "web", value: Buffer.from("x"), flags: 0 };
   return {

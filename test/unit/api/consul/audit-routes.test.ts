@@ -140,7 +140,11 @@ const WITHOUT_OBJECT = [
 ];
 
 /** The writing methods of these routes carry a question or the data of an audited stream. */
-const NOT_AUDITED = ["POST /v1/workload/stream/*operation", "POST /v1/internal/acl/authorize"];
+const NOT_AUDITED = [
+  "POST /v1/workload/stream/*operation",
+  "POST /v1/internal/acl/authorize",
+  "POST /v1/internal/acl/explain",
+];
 
 const getName = ({ method, path }: Route): string => `${method} ${path}`;
 const WRITES = HTTP_API_ROUTES.filter(({ method }) => !["GET", "OPTIONS", "*"].includes(method));

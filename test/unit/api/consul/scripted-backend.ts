@@ -346,6 +346,15 @@ const DEFAULTS: Required<Script> = {
     },
     meta: META,
   }),
+  "Acl.Explain": () => ({
+    isAllowed: false,
+    reason: "default-policy",
+    rule: undefined,
+    sources: [],
+    accessorId: "",
+    datacenter: "dc1",
+    defaultPolicy: "deny",
+  }),
   "Acl.Write": () => NO_ACL,
   "Acl.Delete": () => undefined,
   "Acl.Replication": () => ({

@@ -214,6 +214,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.AutopilotHealth",
   ],
   "has a limited number of rows": [
+    "Acl.Explain",
     "History.Rules",
     "Operator.Load",
     "Notify.List",

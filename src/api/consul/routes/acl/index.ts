@@ -1,4 +1,5 @@
 import type { Route } from "../../route.ts";
+import { explainRoute } from "./explain.ts";
 import { legacyAclRoutes } from "./legacy.ts";
 import { authMethodRoutes } from "./methods.ts";
 import { policyRoutes, roleRoutes } from "./policies.ts";
@@ -12,4 +13,5 @@ export const aclRoutes: readonly Route[] = [
   ...authMethodRoutes,
   ...templateRoutes,
   ...legacyAclRoutes,
+  explainRoute,
 ];

@@ -38,7 +38,6 @@ import {
 } from "../../../../model/index.ts";
 import { describeKeyOperation } from "../../audited-objects.ts";
 import { decodeBody, decodeRequest } from "../../body.ts";
-import { addChangeMessage, MESSAGE_PARAMETER } from "../change-message.ts";
 import { MAX_JSON_BYTES } from "../../limits.ts";
 import {
   callPaged,
@@ -51,6 +50,7 @@ import type { HttpApiRequest } from "../../request.ts";
 import { respondWithList } from "../../responses/list-response.ts";
 import { jsonResponse, TRUE_RESPONSE } from "../../responses/route-response.ts";
 import { pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { addChangeMessage, MESSAGE_PARAMETER } from "../change-message.ts";
 
 const DEFAULT_MAX_AGE = "168h";
 const DEFAULT_MAX_BYTES = 64 * 1024 * 1024;

@@ -71,10 +71,11 @@ export class SummarySeries {
 
   toMetricValues(name: string): (MetricValue<string> & { metricName?: string })[] {
     this.#rotateWindow();
-    const sorted = Float64Array.from([
-      ...this.#current.values(),
-      ...this.#previous.values(),
-    ]).sort();
+    const [current, previous] = [this.#current.values(), this.#previous.values()];
+    const sorted = new Float64Array(current.length + previous.length);
+    sorted.set(current);
+    sorted.set(previous, current.length);
+    sorted.sort();
     const quantiles = QUANTILES.map((quantile) => ({
       labels: { ...this.#labels, quantile },
       value: computeQuantile(sorted, quantile),

@@ -64,7 +64,6 @@ async function measureStorm(
   };
   const term = await readTerm(standing);
   const queries = await sumMetric(servers, "rpc_query");
-  const idle = await sumMetric(servers, "rpc_queries_blocking");
   let slowestMs = 0;
   let puts = 0;
   const put = async (key: string): Promise<void> => {
@@ -83,6 +82,9 @@ async function measureStorm(
     const putOnce = (): Promise<boolean> => put("other").then(isDone);
     await until("the watchers are served", putOnce, TIMEOUT_MS, PUT_INTERVAL_MS);
   };
+  // The agent's own blocking queries begin shortly after its start.
+  await sleep(limitPeriod(bench, SETTLE_MS));
+  const idle = await sumMetric(servers, "rpc_queries_blocking");
   await watch();
   await waitForIdleCpu(() => processorMs([client, ...servers]));
   for (let round = 1; round <= bench.rounds; round++) {

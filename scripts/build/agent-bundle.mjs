@@ -4,9 +4,9 @@
 //
 // The first line of the bundle is a JSON index of the chunks, in a comment. The chunks follow.
 import { createHash } from "node:crypto";
-import { createRequire } from "node:module";
-import { basename, join, relative } from "node:path";
+import { basename } from "node:path";
 import { build, transform } from "esbuild";
+import { deferLoading } from "./defer-loading.mjs";
 import { directImports } from "./direct-imports.mjs";
 
 /**
@@ -15,8 +15,6 @@ import { directImports } from "./direct-imports.mjs";
  */
 const DEFERRED =
   /^(croner|mime-types|re2js|tar-stream|node:(child_process|http2|inspector\/promises|readline))$/;
-/** Functions of those modules that an importer reads while it loads, as Koa does for mime-types. */
-const DEFERRED_UNTIL_CALLED = ["contentType"];
 
 /**
  * Parts of the X.509 library, which is slow to load. As entry points they get chunks of their own,
@@ -32,46 +30,6 @@ const SEPARATE_PACKAGES = [
 const CHUNK_IMPORT = /^import (?:\{([^}]*)\} from )?"\.\/([\w.-]+)";\n/;
 const EXPORTS = /(?:^|\n)export (?:\{([^}]*)\}|default (\w+\(\)));\n$/;
 
-/** Replaces each deferred module with getters. A package becomes a chunk of its own. */
-const deferLoading = {
-  name: "defer-loading",
-  setup(builder) {
-    const root = builder.initialOptions.absWorkingDir;
-    builder.onResolve({ filter: DEFERRED }, async ({ path, namespace, resolveDir, pluginData }) => {
-      if (namespace === "getters" || pluginData !== undefined) return undefined;
-      if (path.startsWith("node:")) return { path, namespace: "getters" };
-      const options = { kind: "require-call", resolveDir, pluginData: "resolving" };
-      return {
-        path: relative(root, (await builder.resolve(path, options)).path),
-        namespace: "getters",
-      };
-    });
-    builder.onLoad({ filter: /./, namespace: "getters" }, ({ path }) => {
-      const isBuiltIn = path.startsWith("node:");
-      const names = Object.keys(
-        createRequire(import.meta.url)(isBuiltIn ? path : join(root, path)),
-      );
-      const load = isBuiltIn ? `require("${path}")` : `__now(import("package:${path}")).value`;
-      const getters = names.map((name) =>
-        DEFERRED_UNTIL_CALLED.includes(name)
-          ? `${name}: (...args) => load().${name}(...args)`
-          : `get ${name}() { return load().${name}; }`,
-      );
-      return {
-        contents: `const load = () => ${load}; module.exports = { ${getters.join(", ")} };`,
-      };
-    });
-    builder.onResolve({ filter: /^package:/ }, ({ path }) => ({
-      path: path.slice("package:".length),
-      namespace: "package",
-    }));
-    builder.onLoad({ filter: /./, namespace: "package" }, ({ path }) => ({
-      contents: `export const value = require("./${path}");`,
-      resolveDir: root,
-    }));
-  },
-};
-
 /** Returns the bundle's file name and contents. `options` are those of the other bundles. */
 export async function buildAgentBundle(options) {
   const { outputFiles, metafile } = await build({
@@ -85,7 +43,7 @@ export async function buildAgentBundle(options) {
     sourcemap: false,
     legalComments: "none",
     define: { "import.meta.url": "__url" },
-    plugins: [...options.plugins, deferLoading, directImports()],
+    plugins: [...options.plugins, deferLoading(DEFERRED), directImports()],
   });
   // The entry point is chunk 0.
   const files = outputFiles.toSorted((a, b) => isEntry(b) - isEntry(a));

@@ -15,6 +15,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
 import { buildAgentBundle } from "./agent-bundle.mjs";
+import { deferLoading } from "./defer-loading.mjs";
 import { directImports } from "./direct-imports.mjs";
 import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
 import { getCachePath } from "./load.cjs";
@@ -71,6 +72,9 @@ const QUICK_COMMANDS = ["catalog", "info", "kv", "members"];
 const QUICK_MODULES = readdirSync(join(root, "src/cli/consul"))
   .map((file) => basename(file, ".ts"))
   .filter((name) => QUICK_COMMANDS.includes(name.split("-")[0]) && name !== "kv-export");
+
+/** Most runs of a quick command need none of these, and loading them takes a tenth of its time. */
+const QUICK_DEFERRED = /^node:(crypto|dns\/promises|fs\/promises|os|timers\/promises)$/;
 
 const COMMAND_DIRECTORIES = [join(root, "src/cli"), join(root, "src/workloads/cli")];
 
@@ -186,7 +190,10 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
   build({
     ...cliOptions,
     entryPoints: { quick: "src/cli/main.ts" },
-    plugins: [onlyCommands(QUICK_MODULES.map((name) => `consul/${name}`))],
+    plugins: [
+      onlyCommands(QUICK_MODULES.map((name) => `consul/${name}`)),
+      deferLoading(QUICK_DEFERRED),
+    ],
   }),
   isComplete ? build(libraryOptions) : { outputFiles: [], metafile: { inputs: {} } },
   build({

@@ -1,4 +1,4 @@
-import { readFile } from "node:fs/promises";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Environment, getEnvVariable } from "../../api/client/index.ts";
 import { decodeText } from "../../lib/util/encoding/text-file.ts";
@@ -56,7 +56,8 @@ export async function readContexts(env: Environment): Promise<SavedContexts> {
   const path = findContextFile(env);
   if (path === undefined) return NO_CONTEXTS;
   try {
-    return savedContextsSchema(JSON.parse(decodeText(await readFile(path), path)), "the file");
+    // Every command comes here, and most would load `fs/promises` and its threads only for this.
+    return savedContextsSchema(JSON.parse(decodeText(readFileSync(path), path)), "the file");
   } catch (error) {
     if (error instanceof Error && "code" in error && ABSENT_CODES.includes(error.code))
       return NO_CONTEXTS;

@@ -19,19 +19,14 @@ export const kvLayersCommand: Command = {
   usage: "kv layers [options] LAYER...",
   help: "Merges documents, or folders that end in /, and shows each value with its layer. Later layers win. With optional: before its name, a layer may be missing:\n\n    $ kvorum kv layers shop/settings shop/production optional:shop/override",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  flags: [
-    JSON_FORMAT_FLAG,
-    { name: "hide-values", kind: "bool", help: "Shows only the paths and their layers." },
-    LAYER_LISTS_FLAG,
-  ],
+  flags: [JSON_FORMAT_FLAG, LAYER_LISTS_FLAG],
   run: runWithClient("Error", async (client, flags, terminal) => {
     const layers = parseLayers(flags.rest, parseListStyle(flags));
     const isJson = wantsJson(flags);
-    const showsValues = !flags.bool("hide-values");
     await using mirror = await mirrorLayers(client, layers, (merged) => merged, { onError() {} });
     const settings = mirror.value;
-    if (isJson) printJson(buildReport(settings, showsValues), terminal);
-    else terminal.print(formatTable(settings, showsValues));
+    if (isJson) printJson(buildReport(settings), terminal);
+    else terminal.print(formatTable(settings));
     for (const layer of layers)
       if (!settings.contents.some((content) => content.layer === layer))
         terminal.error(`The optional layer ${escapeToSingleLine(layer.name)} does not exist`);
@@ -39,22 +34,22 @@ export const kvLayersCommand: Command = {
   }),
 };
 
-function buildReport(settings: MergedSettings, showsValues: boolean): JsonValue {
+function buildReport(settings: MergedSettings): JsonValue {
   const values = Array.from(listSettingValues(settings), ({ path, layer, value }) => ({
     Path: path,
     Layer: layer.name,
-    ...(showsValues && { Value: toJson(value) }),
+    Value: toJson(value),
   }));
-  return { ...(showsValues && { Merged: toJson(settings.value) }), Values: values };
+  return { Merged: toJson(settings.value), Values: values };
 }
 
-function formatTable(settings: MergedSettings, showsValues: boolean): string {
+function formatTable(settings: MergedSettings): string {
   const rows = Array.from(listSettingValues(settings), ({ path, layer, value }) => [
     formatPath(path) || ".",
     layer.name,
-    ...(showsValues ? [formatJson(toJson(value))] : []),
+    formatJson(toJson(value)),
   ]);
-  const header = ["Path", "Layer", ...(showsValues ? ["Value"] : [])];
+  const header = ["Path", "Layer", "Value"];
   return formatColumns([header, ...rows.map((row) => row.map(escapeToSingleLine))]);
 }
 

@@ -34,14 +34,10 @@ describe("kv layers [slow]", () => {
     });
   });
 
-  it("prints the merged document as JSON, or only paths and layers", async () => {
+  it("prints the merged document as JSON", async () => {
     const { Merged, Values } = JSON.parse((await run("-format=json own base")).out);
     assert.deepEqual(Merged, { db: { host: "a", port: 1 }, tags: [1, 2], x: { y: 1 }, "a.b": {} });
     assert.deepEqual(Values[0], { Path: ["db", "host"], Layer: "base", Value: "a" });
-    assert.deepEqual(JSON.parse((await run("-format=json -hide-values keys/")).out), {
-      Values: [{ Path: ["db", "key"], Layer: "keys/" }],
-    });
-    assert.equal((await run("-hide-values keys/")).out, "Path    Layer\ndb.key  keys/\n");
   });
 
   it("prints nothing if a required layer is missing", async () => {

@@ -20,6 +20,7 @@ const LASTING_FLAGS = ["follow", "wait", "detach", "duration"];
 const ARGUMENTS: Readonly<Record<string, string>> = {
   "catalog watch": "consul",
   debug: "-capture=metrics -archive=false -output=DIRECTORY/debug",
+  env: "-from=optional:app -- sleep 600",
   events: "-follow",
   exec: "true",
   "kv watch": "app/",

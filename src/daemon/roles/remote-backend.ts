@@ -45,14 +45,6 @@ export interface RemoteBackendOptions extends Pick<NearServerOptions, "getRoundT
   readonly readFloors?: ReadFloors | undefined;
 }
 
-/** Lets a caller keep state on one server. */
-export interface CallRoute {
-  /** The only server to call. The call makes one attempt, and fails if that server stalls. */
-  readonly pinned?: KnownServer;
-  /** Called with the server that has answered, before the call resolves. */
-  readonly onAnswer?: (server: KnownServer) => void;
-}
-
 interface RetryPolicy {
   /** Whether the call may be retried if its outcome is unknown. */
   readonly isIdempotent: boolean;
@@ -65,7 +57,6 @@ interface RetryPolicy {
   readonly plain?: boolean;
   /** The server for the first attempt, if not the first of the list. */
   readonly preferred?: KnownServer | undefined;
-  readonly route?: CallRoute | undefined;
 }
 
 /**
@@ -97,7 +88,6 @@ export class RemoteBackend implements RpcBackend {
     method: M,
     request: MethodRequest<M>,
     onCancel?: (cancel: () => void) => void,
-    route?: CallRoute,
   ): Promise<MethodResponse<M>> {
     const { rpc, datacenter, platform } = this.#options;
     const began = platform.clock.now();
@@ -111,13 +101,12 @@ export class RemoteBackend implements RpcBackend {
       by === "state"
         ? !isBlocking && options?.consistency !== "stale"
         : by === "leader" && isDrained;
-    const preferred =
-      route?.pinned ?? (needsLeader ? this.#leaders.chooseServer(began) : undefined);
+    const preferred = needsLeader ? this.#leaders.chooseServer(began) : undefined;
     const mayMove = isIdempotent ? timeoutMs === RPC_TIMEOUT_MS : getWriteId(request) !== undefined;
     const interrupt = mayMove ? cancelAttempt : undefined;
     // Reports and streams can be long polls.
     const mayWait = isBlocking || (!isIdempotent && !isDrained);
-    const policy = { isIdempotent, isBlocking, gone, preferred, route };
+    const policy = { isIdempotent, isBlocking, gone, preferred };
     return this.#callWithRetries(policy, async (server, movedAt) => {
       const adjusted = isBlocking
         ? this.#withRemainingWait(request, platform.clock.now() - began)
@@ -189,7 +178,6 @@ export class RemoteBackend implements RpcBackend {
     let failed: readonly string[] = [];
     const findUntried = (): KnownServer | undefined =>
       servers.all.find(({ name }) => !failed.includes(name));
-    const isPinned = call.route?.pinned !== undefined;
     for (let server = call.preferred ?? servers.first; ; server = findUntried() ?? servers.first) {
       if (server === undefined) throw noServersError();
       const began = platform.clock.now();
@@ -198,11 +186,10 @@ export class RemoteBackend implements RpcBackend {
         this.#stalls.recordReply(server);
         const meta = (response as { readonly meta?: ReadMeta } | undefined)?.meta;
         if (meta?.knownLeader === false) this.#stalls.check(server);
-        call.route?.onAnswer?.(server);
         return response;
       } catch (error) {
         const isInterrupted = error instanceof CancelledError && !call.gone();
-        if (isInterrupted && call.isIdempotent && !isPinned) {
+        if (isInterrupted && call.isIdempotent) {
           movedAt = platform.clock.now();
           failed = [];
           continue;
@@ -228,7 +215,6 @@ export class RemoteBackend implements RpcBackend {
         if (failingSince === undefined || now - began > holdMs)
           failingSince = hasWaited ? now : began;
         const mayRetry =
-          !isPinned &&
           call.isBodyConsumed?.() !== true &&
           (unsent || (broken && call.isIdempotent)) &&
           now - failingSince < holdMs;

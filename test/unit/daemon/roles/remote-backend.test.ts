@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import {
-  type CallRoute,
   RemoteBackend,
   type RemoteBackendOptions,
 } from "../../../../src/daemon/roles/remote-backend.ts";
@@ -337,21 +336,6 @@ describe("RemoteBackend", () => {
       code: "leadership-lost",
       message: "rpc error making call: EOF",
     });
-  });
-
-  it("names the server that has answered, and keeps a pinned call on its server", async () => {
-    servers[0]?.serve(createFakeBackend({ "Status.Leader": async () => "one" }));
-    servers[1]?.serve(createFakeBackend({ "Status.Leader": async () => "two" }));
-    addServers();
-    const answered: string[] = [];
-    const ask = (route: CallRoute) =>
-      remote.call("Status.Leader", { datacenter: "" }, undefined, route);
-    const pinned = list.all[1] ?? assert.fail();
-    assert.equal(await ask({ pinned }), "one");
-    await servers[0]?.[Symbol.asyncDispose]();
-    await assert.rejects(ask({ pinned }), { message: /^rpc error / });
-    assert.equal(await ask({ onAnswer: ({ name }) => answered.push(name) }), "two");
-    assert.deepEqual(answered, ["s2"]);
   });
 
   for (const count of [1, 2])

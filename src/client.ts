@@ -55,7 +55,12 @@ export type {
   InstanceOptions,
 } from "./library/apis/catalog.ts";
 export type { EventApi, FireOptions, UserEvent } from "./library/apis/events.ts";
-export type { ReadOptions, RequestOptions, WriteOptions } from "./library/apis/request.ts";
+export type {
+  MessageOptions,
+  ReadOptions,
+  RequestOptions,
+  WriteOptions,
+} from "./library/apis/request.ts";
 export type { Session, SessionApi, SessionDefinition } from "./library/apis/sessions.ts";
 export type { StatusApi } from "./library/apis/status.ts";
 export type { KvOperation, TransactionResult } from "./library/apis/transactions.ts";

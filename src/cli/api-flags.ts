@@ -105,6 +105,16 @@ export const IDEMPOTENCY_KEY_FLAG: FlagSpec = {
   help: "Names this write. For five minutes, the same command returns the first result instead of writing again.",
 };
 
+export const MESSAGE_FLAG: FlagSpec = {
+  name: "message",
+  kind: "string",
+  help: "The reason for the change, which kv history shows. At most 500 characters.",
+};
+
+export function getMessageOptions(flags: FlagSet): { readonly message: string } {
+  return { message: flags.string(MESSAGE_FLAG.name) };
+}
+
 export function getIdempotencyOptions(flags: FlagSet): { readonly idempotencyKey?: string } {
   const { name } = IDEMPOTENCY_KEY_FLAG;
   return flags.has(name) ? { idempotencyKey: flags.string(name) } : {};

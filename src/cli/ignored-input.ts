@@ -27,7 +27,7 @@ const OTHER_READ_COMMANDS = new Set([
 const OPTIONS_WITH_EMPTY_VALUE = new Set([
   ...["token", "ca-file", "ca-path", "client-cert", "client-key", "tls-server-name"],
   ...["comment", "description", "display-name", "reason", "empty-mapping", "namespace"],
-  ...["bind-vars", "rules", "selector", "token-locality", "max-token-ttl"],
+  ...["message", "bind-vars", "rules", "selector", "token-locality", "max-token-ttl"],
   ...["redundancy-zone-tag", "upgrade-version-tag", "advertise-addr", "data-path-addr"],
   ...["args", "entrypoint", "health-cmd", "hostname", "isolation", "log-driver", "stop-signal"],
   ...["user", "workdir", "env-file", "profile"],

@@ -17,7 +17,7 @@ export const OPTION_RULES: Readonly<Record<string, readonly OptionRule[]>> = {
   keyring: [{ options: ["format"], needs: ["list", "list-primary"] }],
   "kv retain": [{ options: ["max-age", "max-size"], excludes: ["off"] }],
   "kv restore": [{ options: ["key-file"], needs: ["snapshot"] }],
-  "kv undo": [{ options: ["atomic", "change", "yes"], excludes: ["list"] }],
+  "kv undo": [{ options: ["atomic", "change", "message", "yes"], excludes: ["list"] }],
   lock: [{ options: ["try"], excludes: ["timeout"] }],
   "operator raft recover": [{ options: ["force"], needs: ["snapshot"] }],
   "service create": [{ options: ["log-opt"], needs: ["log-driver"] }],

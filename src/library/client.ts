@@ -32,7 +32,7 @@ import type { JsonValue } from "../lib/util/json.ts";
 import { AgentApi } from "./apis/agent.ts";
 import { CatalogApi, HealthApi } from "./apis/catalog.ts";
 import { EventApi } from "./apis/events.ts";
-import type { RequestOptions, WriteOptions } from "./apis/request.ts";
+import type { MessageOptions, RequestOptions, WriteOptions } from "./apis/request.ts";
 import { SessionApi } from "./apis/sessions.ts";
 import { StatusApi } from "./apis/status.ts";
 import { type KvOperation, runTransaction, type TransactionResult } from "./apis/transactions.ts";
@@ -191,14 +191,17 @@ export class Client extends HttpClient {
    *
    * Example: `await client.update(async (keys) => keys.put("b", (await keys.get("a")) ?? ""));`
    */
-  update<T>(change: (keys: KeyUpdate) => T | Promise<T>, options: RequestOptions = {}): Promise<T> {
+  update<T>(
+    change: (keys: KeyUpdate) => T | Promise<T>,
+    options: RequestOptions & MessageOptions = {},
+  ): Promise<T> {
     return updateKeys(this, change, options);
   }
 
   /** Applies all operations on keys, or none. A failed condition is a result, not an error. */
   transaction(
     operations: readonly KvOperation[],
-    options: WriteOptions = {},
+    options: WriteOptions & MessageOptions = {},
   ): Promise<TransactionResult> {
     return runTransaction(this, operations, options);
   }

@@ -10,7 +10,7 @@ import {
 } from "../api/client/index.ts";
 import { asPromise } from "../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import type { RequestOptions } from "./apis/request.ts";
+import type { MessageOptions, RequestOptions } from "./apis/request.ts";
 import { type KvOperation, runTransaction } from "./apis/transactions.ts";
 
 /** The upper bound of the random pause after a conflict. It doubles with each conflict. */
@@ -46,7 +46,7 @@ interface Write {
 export async function updateKeys<T>(
   client: Client,
   change: (keys: KeyUpdate) => T | Promise<T>,
-  options: RequestOptions,
+  { message, ...options }: RequestOptions & MessageOptions,
 ): Promise<T> {
   const { signal } = options;
   const kv = new KvClient(client);
@@ -93,7 +93,7 @@ export async function updateKeys<T>(
     );
     const operations = [...checks, ...steps];
     if (operations.length === 0) return attempt;
-    const outcome = await runTransaction(client, operations, options);
+    const outcome = await runTransaction(client, operations, { ...options, message });
     if (outcome.committed) return attempt;
     const denial = outcome.errors.find(({ message }) => message.startsWith("Permission denied"));
     if (denial !== undefined) {

@@ -1,5 +1,4 @@
 import type { ByteString } from "../lib/util/byte-string.ts";
-import { BadRequestError } from "../lib/util/errors.ts";
 import type { PageStream } from "../lib/util/page-stream.ts";
 import {
   booleanSchema,
@@ -50,17 +49,6 @@ export interface KeyEvent {
 
 /** When a change was made, by whom, and why. */
 type Attribution = Pick<KeyEvent, "index" | "timeMs" | "writer" | "writerName" | "message">;
-
-export const CHANGE_MESSAGE_HEADER = "X-Kvorum-Message";
-const MAX_CHANGE_MESSAGE_LENGTH = 500;
-
-/** Throws `BadRequestError` if a message is too long for the history. */
-export function checkChangeMessage(message: string): void {
-  if (message.length > MAX_CHANGE_MESSAGE_LENGTH)
-    throw new BadRequestError(
-      `The message has ${message.length} characters. Shorten it to ${MAX_CHANGE_MESSAGE_LENGTH}`,
-    );
-}
 
 export interface KeyVersion extends KeyEvent {
   /** The key after the event, unless it did not exist or the server hides recent values. */

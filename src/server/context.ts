@@ -2,8 +2,8 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { FairQueue, Logger, Platform } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
+import { checkChangeMessage } from "../lib/util/net/change-message.ts";
 import {
-  checkChangeMessage,
   DATA_WRITE,
   type Explanation,
   type WriteLabels,

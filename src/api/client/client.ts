@@ -10,6 +10,7 @@ import type { Endpoint } from "./address.ts";
 import { AgentList, type AgentTarget } from "./agent-list.ts";
 import { warnOnce } from "./arguments.ts";
 import { getAttemptTimeoutMs, runWithDeadline } from "./attempt-deadline.ts";
+import { buildMessageHeaders } from "./change-message.ts";
 import { HttpConnectionPool } from "./dial-agent.ts";
 import {
   createTransportError,
@@ -70,6 +71,8 @@ export interface CallOptions {
    * this call's result instead of writing again. By default, each call has a new key.
    */
   readonly idempotencyKey?: string | undefined;
+  /** For a write of keys: its reason, which the history keeps. At most 500 characters. */
+  readonly message?: string | undefined;
 }
 
 const ROUTING = Symbol("routing");
@@ -203,10 +206,12 @@ export class Client implements Disposable {
     const isKeyed = canAddIdempotencyKey({ method, path, options });
     if (!isKeyed && options.idempotencyKey !== undefined)
       throw new BadRequestError(`Cannot send an idempotency key with this ${method} request`);
+    const headers = { ...options.headers, ...buildMessageHeaders(options.message) };
     const send = (overrides?: Query): Promise<Answer> => {
       const routed: RoutedOptions = {
         ...options,
         query: { ...query, ...overrides },
+        headers,
         signal,
         timeoutMs: undefined,
         [ROUTING]: { timeoutMs: options.timeoutMs },

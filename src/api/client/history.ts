@@ -52,13 +52,17 @@ export interface RestorePlan {
   readonly isApply?: boolean;
 }
 
+/** When a change was made, by whom, and why. */
+type Attribution = Pick<KeyVersion, "index" | "time" | "writer" | "writerName" | "message">;
+type HistoryWriteOptions = KvCallOptions & Pick<CallOptions, "message">;
+
 export interface UndoPlan extends RestorePlan {
   /** The change that the plan reverts. `id` is the ID of a bulk write, or else the index. */
-  readonly reverts: Pick<KeyVersion, "index" | "time" | "writer"> & { readonly id: string };
+  readonly reverts: Attribution & { readonly id: string };
 }
 
 /** A change that an undo can name. It has its first index, and the time of its last write. */
-export interface RecentChange extends Pick<KeyVersion, "index" | "time" | "writer"> {
+export interface RecentChange extends Attribution {
   /** The `change` to pass to `planUndo`. */
   readonly id: string;
   /** `bulk` is an apply, an import, a restore or an undo. */
@@ -91,6 +95,10 @@ export interface KeyVersion {
   readonly time: string | undefined;
   /** The accessor ID of the writer's token. Empty without ACLs, and for the store's own changes. */
   readonly writer: string;
+  /** The token's description or login identity at the time of the write. */
+  readonly writerName?: string;
+  /** The reason that the writer gave. */
+  readonly message?: string;
   /** The service whose task made the write, if it still exists and the token may read it. */
   readonly service?: string;
   /** Nothing is known about the keys of a `start`, `purge` or `purge-tree` before it. */
@@ -283,9 +291,9 @@ export class HistoryClient {
    */
   async restore(
     plan: RestorePlan,
-    options: KvCallOptions & { atomic?: boolean | undefined } = {},
+    options: HistoryWriteOptions & { atomic?: boolean | undefined } = {},
   ): Promise<RestoreResult> {
-    rejectUnknownFields("restore", options, [...CALL_OPTIONS, "atomic"]);
+    rejectUnknownFields("restore", options, [...CALL_OPTIONS, "atomic", "message"]);
     const { prefix, changes, changeId = createChangeId(), operation } = plan;
     const atomic = options.atomic ?? isAtomicByDefault(plan);
     const call = withQuery(options, { change: changeId, operation, atomic });
@@ -342,8 +350,11 @@ export class HistoryClient {
   }
 
   /** Deletes the history of a key, or with `recurse`, of all keys under a prefix. */
-  async purge(key: string, options: KvCallOptions & { recurse?: boolean } = {}): Promise<void> {
-    checkWrite("purge", key, options, ["recurse"]);
+  async purge(
+    key: string,
+    options: HistoryWriteOptions & { recurse?: boolean } = {},
+  ): Promise<void> {
+    checkWrite("purge", key, options, ["recurse", "message"]);
     const call = withQuery(options, { recurse: options.recurse });
     await this.#send("DELETE", buildPath("versions", key), call);
   }
@@ -475,8 +486,9 @@ function buildPath(route: string, key: string): string {
   return buildKvUrlPath(key).replace("/v1/kv/", `/v1/kv-history/${route}/`);
 }
 
-function withQuery({ datacenter, signal, timeoutMs }: KvCallOptions, query?: Query): CallOptions {
-  return { signal, timeoutMs, query: { ...query, dc: datacenter } };
+function withQuery(options: HistoryWriteOptions, query?: Query): CallOptions {
+  const { datacenter, signal, timeoutMs, message } = options;
+  return { signal, timeoutMs, message, query: { ...query, dc: datacenter } };
 }
 
 function formatPoint(at: HistoryPoint): string {
@@ -491,10 +503,7 @@ function decodeUndoRow(
   row: JsonObject,
 ): UndoPlan["reverts"] | PurgedKeys | readonly RestoreChange[] {
   if ("PurgedBase64" in row) return decodePurge(row);
-  if ("Change" in row) {
-    const { index, time, writer } = decodeVersion(row);
-    return { id: asString(row["Change"]), index, time, writer };
-  }
+  if ("Change" in row) return { id: asString(row["Change"]), ...decodeAttribution(row) };
   const [before, current] = [row["Before"], row["Current"]].map((entry) =>
     entry ? decodeEntry(asJsonObject(entry)) : undefined,
   );
@@ -502,13 +511,11 @@ function decodeUndoRow(
 }
 
 function decodeRecentChange(row: JsonObject): RecentChange {
-  const { index, time, writer, key, count = 0 } = decodeVersion(row);
+  const { key, count = 0 } = decodeVersion(row);
   const { Change, Kind, Unfinished, Reverts } = row;
   return {
     id: asString(Change),
-    index,
-    time,
-    writer,
+    ...decodeAttribution(row),
     kind: asString(Kind) as RecentChange["kind"],
     key,
     count,
@@ -531,12 +538,20 @@ function decodeEntry(row: JsonObject): KvPair & RestoreEntry {
   );
 }
 
-function decodeVersion(row: JsonObject): KeyVersion {
-  const { Index, Time, Writer, Action, Key, Value, Count, Change, Service } = row;
+function decodeAttribution({ Index, Time, Writer, WriterName, Message }: JsonObject): Attribution {
   return {
     index: Number(Index),
     time: typeof Time === "string" ? Time : undefined,
     writer: asString(Writer),
+    ...(typeof WriterName === "string" && { writerName: WriterName }),
+    ...(typeof Message === "string" && { message: Message }),
+  };
+}
+
+function decodeVersion(row: JsonObject): KeyVersion {
+  const { Action, Key, Value, Count, Change, Service } = row;
+  return {
+    ...decodeAttribution(row),
     ...(typeof Service === "string" && { service: Service }),
     action: asString(Action) as KeyVersion["action"],
     key: asString(Key),

@@ -44,7 +44,7 @@ export type KvCallOptions = Pick<CallOptions, "signal" | "timeoutMs"> & {
   readonly datacenter?: string | undefined;
 };
 
-export type KvWriteOptions = KvCallOptions & Pick<CallOptions, "idempotencyKey">;
+export type KvWriteOptions = KvCallOptions & Pick<CallOptions, "idempotencyKey" | "message">;
 
 export interface KvReadOptions extends KvCallOptions {
   readonly index?: string;
@@ -75,7 +75,7 @@ export interface KvExpiry {
 export const CALL_OPTIONS: readonly string[] = ["signal", "timeoutMs", "datacenter"];
 const READ_OPTIONS = [...CALL_OPTIONS, "index", "wait", "consistent", "stale", "expiry"];
 const CONDITIONS = ["cas", "acquire", "release"];
-const COMMON_WRITE_FIELDS = [...CALL_OPTIONS, "cas", "idempotencyKey"];
+const COMMON_WRITE_FIELDS = [...CALL_OPTIONS, "cas", "idempotencyKey", "message"];
 /** The fields that the query and the options of each write can have. */
 const WRITE_FIELDS = {
   put: {
@@ -221,8 +221,16 @@ export class KvClient {
       rejectUnknownFields(subject, value, [...fields, ...COMMON_WRITE_FIELDS]);
       rejectEmptyFields(subject, value, CONDITIONS);
     }
-    const { signal, timeoutMs, datacenter, recurse, expiresAfter, idempotencyKey, ...rest } =
-      query as Query & KvWriteOptions;
+    const {
+      signal,
+      timeoutMs,
+      datacenter,
+      recurse,
+      expiresAfter,
+      idempotencyKey,
+      message,
+      ...rest
+    } = query as Query & KvWriteOptions;
     // Consul recurses if the parameter is present, whatever its value.
     const isRecursive = recurse === "" || (Boolean(recurse) && !/^(0|false)$/i.test(`${recurse}`));
     const { cas, datacenter: dc = datacenter } = options as Query;
@@ -231,6 +239,7 @@ export class KvClient {
       signal,
       timeoutMs,
       idempotencyKey,
+      message,
       ...options,
       query: { cas, dc, recurse: isRecursive, "expires-after": lifetime, ...rest },
     };

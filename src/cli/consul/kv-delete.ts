@@ -2,7 +2,9 @@ import { KvClient } from "../../api/client/index.ts";
 import {
   CLIENT_FLAGS,
   getIdempotencyOptions,
+  getMessageOptions,
   IDEMPOTENCY_KEY_FLAG,
+  MESSAGE_FLAG,
   NAMESPACE_FLAG,
   SERVER_FLAGS,
 } from "../api-flags.ts";
@@ -23,6 +25,7 @@ export const kvDeleteCommand: Command = {
       help: "Deletes only if the key has not changed since -modify-index.",
     },
     IDEMPOTENCY_KEY_FLAG,
+    MESSAGE_FLAG,
     { name: "modify-index", kind: "uint", help: "The ModifyIndex that -cas expects." },
     NAMESPACE_FLAG,
     { name: "recurse", kind: "bool", help: "Deletes all keys with this prefix." },
@@ -44,11 +47,10 @@ export const kvDeleteCommand: Command = {
         : `Error deleting key ${key}`;
     return withApiClient({ flags, terminal, errorPrefix: error }, async (client) => {
       const query = { recurse, ...(cas ? { cas: index } : {}) };
-      const done = await new KvClient(client).delete(
-        key || "/",
-        query,
-        getIdempotencyOptions(flags),
-      );
+      const done = await new KvClient(client).delete(key || "/", query, {
+        ...getIdempotencyOptions(flags),
+        ...getMessageOptions(flags),
+      });
       if (cas && !done)
         return failCommand(terminal, `Error! Did not delete key ${key}: CAS failed`);
       terminal.print(

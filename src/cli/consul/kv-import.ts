@@ -2,7 +2,7 @@ import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-par
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
+import { CLIENT_FLAGS, MESSAGE_FLAG, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import { decodeBase64 } from "../base64.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
@@ -28,6 +28,7 @@ export const kvImportCommand: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     ...PLAN_FLAGS,
+    MESSAGE_FLAG,
     {
       name: "ignore-locks",
       kind: "bool",

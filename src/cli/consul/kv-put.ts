@@ -10,7 +10,9 @@ import { FileError } from "../../lib/util/file-error.ts";
 import {
   CLIENT_FLAGS,
   getIdempotencyOptions,
+  getMessageOptions,
   IDEMPOTENCY_KEY_FLAG,
+  MESSAGE_FLAG,
   NAMESPACE_FLAG,
   SERVER_FLAGS,
 } from "../api-flags.ts";
@@ -48,6 +50,7 @@ export const kvPutCommand: Command = {
     },
     { name: "flags", kind: "uint", help: "Application-defined number to store with the key." },
     IDEMPOTENCY_KEY_FLAG,
+    MESSAGE_FLAG,
     { name: "modify-index", kind: "uint", help: "The ModifyIndex that -cas expects." },
     NAMESPACE_FLAG,
     { name: "release", kind: "bool", help: "Releases the lock that -session holds on the key." },
@@ -75,12 +78,10 @@ export const kvPutCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Error! Failed writing data" },
       async (client) => {
-        const written = await new KvClient(client).putIndexed(
-          key,
-          value,
-          buildPutQuery(flags),
-          getIdempotencyOptions(flags),
-        );
+        const written = await new KvClient(client).putIndexed(key, value, buildPutQuery(flags), {
+          ...getIdempotencyOptions(flags),
+          ...getMessageOptions(flags),
+        });
         const code = report(key, written.value, flags, terminal);
         const index = written.value ? Number(written.index) : 0;
         if (flags.has("expires-after") && index > 0 && (await wasPermanent(client, key, index)))

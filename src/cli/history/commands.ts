@@ -1,7 +1,7 @@
 import { HistoryClient, type RetentionRule, StatusError } from "../../api/client/index.ts";
 import { formatMebibytes, parseByteSize } from "../../lib/util/byte-size.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
+import { CLIENT_FLAGS, getMessageOptions, MESSAGE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { printJson, printResult, withApiClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
@@ -18,7 +18,7 @@ const DEFAULT_LIMIT = 50;
 
 export const kvHistoryCommand: Command = {
   usage: "kv history [options] KEY_OR_PREFIX",
-  help: "Lists the changes of a key, newest first, with their time and the accessor ID of the writer's token. A write by a task also names its service. For a JSON document, a row shows the first path that changed. The last row shows where the history starts. A name that ends in / is a prefix:\n\n    $ kvorum kv history config/limit\n    $ kvorum kv history config/",
+  help: "Lists the changes of a key, newest first, with their time and the accessor ID of the writer's token. Further columns have the writer's name, the message and a task's service, if there are any. For a JSON document, a row shows the first path that changed. The last row shows where the history starts. A name that ends in / is a prefix:\n\n    $ kvorum kv history config/limit\n    $ kvorum kv history config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     { name: "diff", kind: "bool", help: "Shows every changed path of a document below its row." },
@@ -123,6 +123,7 @@ export const kvPurgeHistoryCommand: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     ALL_KEYS_FLAG,
+    MESSAGE_FLAG,
     { name: "recurse", kind: "bool", help: "Purges all keys with this prefix." },
   ],
   run: (flags, terminal) =>
@@ -130,7 +131,7 @@ export const kvPurgeHistoryCommand: Command = {
       const recurse = isPrefix(key, flags);
       const [latest] = recurse ? [] : await history.versions(key, { limit: 1 });
       // Other servers may remember more than the leader, so the purge runs in any case.
-      await history.purge(key || "/", { recurse });
+      await history.purge(key || "/", { recurse, ...getMessageOptions(flags) });
       if (latest?.action === "start" || latest?.action === "purge")
         terminal.error(
           `Warning: no key named ${escapeToSingleLine(key)} had any history. To purge a prefix, end it with /`,

@@ -1,6 +1,6 @@
 import type { HistoryClient, RestoreEntry, RestorePlan } from "../../api/client/index.ts";
 import { ignoreOperationalError } from "../../lib/util/errors.ts";
-import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
+import { CLIENT_FLAGS, MESSAGE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { type CommandContext, failCommand } from "../command-helpers.ts";
 import { KEY_FILE_FLAG, withSnapshotFile } from "../consul/snapshot-file.ts";
@@ -23,6 +23,7 @@ export const kvRestoreCommand: Command = {
     },
     { name: "at", kind: "string", help: "An index, an RFC 3339 time, or an age such as 10m." },
     ...PLAN_FLAGS,
+    MESSAGE_FLAG,
     ALL_KEYS_FLAG,
     KEY_FILE_FLAG,
     { name: "recurse", kind: "bool", help: "Restores all keys with this prefix." },

@@ -7,7 +7,7 @@ import {
   StatusError,
 } from "../../api/client/index.ts";
 import { ignoreOperationalError } from "../../lib/util/errors.ts";
-import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
+import { CLIENT_FLAGS, MESSAGE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
@@ -36,6 +36,7 @@ export const kvUndoCommand: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     ...PLAN_FLAGS,
+    MESSAGE_FLAG,
     ALL_KEYS_FLAG,
     {
       name: "change",
@@ -140,9 +141,10 @@ async function planUndo(
 ): Promise<RestorePlan> {
   const prefix = key ?? folder;
   const plan = await history.planUndo(prefix || "/", { change });
-  const { index, time, writer } = plan.reverts;
-  const details = [`index ${index}`, time, writer && `token ${writer}`].filter(Boolean);
-  terminal.print(`Change to undo: ${details.join(", ")}`);
+  const { index, time, writer, writerName, message } = plan.reverts;
+  const details = [`index ${index}`, time, writer && `token ${writer}`, writerName].filter(Boolean);
+  terminal.print(escapeToSingleLine(`Change to undo: ${details.join(", ")}`));
+  if (message !== undefined) terminal.print(`Its message: ${escapeToSingleLine(message)}`);
   // Only a change that is not a bulk write can be a recursive delete. Its ID is its index.
   const isBulkWrite = plan.reverts.id !== String(index);
   const query = { recurse: key === undefined };

@@ -7,7 +7,7 @@ import {
 } from "../../api/client/index.ts";
 import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError, ignoreOperationalError } from "../../lib/util/errors.ts";
-import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
+import { CLIENT_FLAGS, MESSAGE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { type CommandContext, failCommand, runWithClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
@@ -42,6 +42,7 @@ export const kvApplyCommand: Command = {
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     ...PLAN_FLAGS,
+    MESSAGE_FLAG,
     ALL_KEYS_FLAG,
     {
       name: "check",

@@ -12,6 +12,7 @@ import {
   isSameContent,
   KvClient,
   type KvPair,
+  type KvWriteOptions,
   nameWriteOperation,
   PlanProgress,
   planChanges,
@@ -26,6 +27,7 @@ import {
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { writeJson } from "../../lib/util/json.ts";
 import { parseKeyLifetimeMs } from "../../lib/util/net/key-lifetime.ts";
+import { getMessageOptions } from "../api-flags.ts";
 import { type CommandContext, reportCommandError } from "../command-helpers.ts";
 import { reportConflicts, runPlan } from "./run-plan.ts";
 
@@ -52,6 +54,7 @@ export class KeyImport {
   readonly #client: Client;
   readonly #kv: KvClient;
   readonly #context: CommandContext;
+  readonly #writeOptions: KvWriteOptions;
   readonly #counts = { total: 0, written: 0, uncertain: 0 };
   /** The key that an error is about. */
   #key = "";
@@ -68,6 +71,7 @@ export class KeyImport {
     this.#client = client;
     this.#kv = new KvClient(client);
     this.#context = context;
+    this.#writeOptions = getMessageOptions(context.flags);
   }
 
   /** Validates all entries, writes them, and returns the exit code. */
@@ -142,7 +146,10 @@ export class KeyImport {
     const progress = new PlanProgress(this.#changes);
     return async (batch) => {
       const { conflicts } = await progress.write(batch, (more) =>
-        sendRestoreBatch(this.#client, prefix, batch, { query: { ...query, more } }),
+        sendRestoreBatch(this.#client, prefix, batch, {
+          ...this.#writeOptions,
+          query: { ...query, more },
+        }),
       );
       return conflicts;
     };
@@ -151,7 +158,7 @@ export class KeyImport {
   readonly #writeWithConsulRoutes: BatchWriter = async (batch) => {
     const [only] = batch;
     if (only && batch.length === 1) return (await this.#putUnlessChanged(only)) ? [] : [only.key];
-    await putAll(this.#client, batch);
+    await putAll(this.#client, batch, this.#writeOptions);
     return [];
   };
 
@@ -210,7 +217,12 @@ export class KeyImport {
   #put({ key, value, flags, expiresAfterMs }: RestoreEntry, cas: number): Promise<boolean> {
     this.#key = key;
     const expiresAfter = expiresAfterMs === undefined ? undefined : formatLifetime(expiresAfterMs);
-    return this.#kv.put(key, value, { flags: flags || undefined, expiresAfter, cas });
+    return this.#kv.put(
+      key,
+      value,
+      { flags: flags || undefined, expiresAfter, cas },
+      this.#writeOptions,
+    );
   }
 }
 
@@ -277,13 +289,17 @@ function findCommonFolder(keys: readonly string[]): string {
 }
 
 /** Writes a batch atomically. Rejects with status 409 if one of its keys has changed. */
-async function putAll(client: Client, batch: readonly RestoreChange[]): Promise<void> {
+async function putAll(
+  client: Client,
+  batch: readonly RestoreChange[],
+  writeOptions: KvWriteOptions,
+): Promise<void> {
   const operations = batch.map(({ entry: { key, value, flags, expiresAfterMs }, current }) => {
     const Index = current?.modifyIndex ?? 0;
     const KV = { Verb: "cas", Key: key, Value: value.toString("base64"), Flags: flags, Index };
     return { KV: expiresAfterMs ? { ExpiresAfter: formatLifetime(expiresAfterMs), ...KV } : KV };
   });
-  const options = { body: writeJson(operations) };
+  const options = { ...writeOptions, body: writeJson(operations) };
   const response = batch.some(({ entry }) => entry.expiresAfterMs !== undefined)
     ? await callExpiryRoute(client, "PUT", "/v1/txn", options)
     : await client.call("PUT", "/v1/txn", options);

@@ -11,6 +11,7 @@ import {
   validateAtomicPlan,
 } from "../../api/client/index.ts";
 import { quoteShellWord } from "../../lib/util/shell.ts";
+import { getMessageOptions } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { type CommandContext, reportCommandError } from "../command-helpers.ts";
 import { confirm } from "../confirm.ts";
@@ -137,7 +138,7 @@ async function commitPlan(
   const { flags, terminal, command, history, saved } = context;
   const atomic = flags.has("atomic") ? flags.bool("atomic") : undefined;
   try {
-    return await history.restore(plan, { atomic });
+    return await history.restore(plan, { atomic, ...getMessageOptions(flags) });
   } catch (error) {
     reportCommandError(
       error,

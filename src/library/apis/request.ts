@@ -24,6 +24,11 @@ export interface WriteOptions extends RequestOptions {
   readonly idempotencyKey?: string | undefined;
 }
 
+export interface MessageOptions {
+  /** The reason for a write of keys, which the history keeps. At most 500 characters. */
+  readonly message?: string | undefined;
+}
+
 export interface ReadOptions extends RequestOptions {
   /** Blocks until the result changes after this index, which an earlier read returned. */
   readonly index?: string | undefined;
@@ -59,12 +64,13 @@ export interface ApiRequest {
 export async function send<T>(
   client: Client,
   { method, path, query = {}, body, otherStatuses = [], urgent, hasLifetime }: ApiRequest,
-  { signal, timeoutMs, idempotencyKey }: WriteOptions,
+  { signal, timeoutMs, idempotencyKey, message }: WriteOptions & MessageOptions,
 ): Promise<Indexed<T>> {
   const options = {
     query,
     urgent,
     idempotencyKey,
+    message,
     ...(body !== undefined && { body: encodeBody(body) }),
     ...(signal !== undefined && { signal }),
     ...(timeoutMs !== undefined && { timeoutMs }),

@@ -75,6 +75,7 @@ export async function runTransaction(
     "timeoutMs",
     "datacenter",
     "idempotencyKey",
+    "message",
   ]);
   const query = { dc: options.datacenter };
   const body = operations.map(encodeOperation);

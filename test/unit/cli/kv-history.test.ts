@@ -121,11 +121,10 @@ describe("history and undo [slow]", () => {
     for (const value of ["1", "2"]) await put("docs/plain", value);
     await put("docs/a", '{"db": {"host": "new\\u001b", "port": 1}, "tags": []}');
     const first = '~ db.host "old" -> "new\\u001b"';
-    const row = `docs/a  ${first} (and 1 more)\n`;
-    assert.ok((await print("kv history docs/a")).includes(row));
-    assert.ok((await print("kv history -limit=1 docs/")).endsWith(row));
-    const lines = `${row}    ${first}\n    - tags[0] "x"\n`;
-    assert.ok((await print("kv history -diff docs/a")).includes(lines));
+    for (const line of ["kv history docs/a", "kv history -limit=1 docs/"])
+      assert.ok((await print(line)).includes(`docs/a  ${first} (and 1 more)`), line);
+    const lines = (await print("kv history -diff docs/a")).split("\n");
+    assert.deepEqual(lines.slice(2, 4), [`    ${first}`, '    - tags[0] "x"']);
     assert.deepEqual(JSON.parse(await print("kv history -format=json docs/a"))[0].Changes, [
       { Action: "update", Path: "db.host" },
       { Action: "delete", Path: "tags[0]" },
@@ -135,7 +134,7 @@ describe("history and undo [slow]", () => {
       assert.doesNotMatch(await print(`kv history ${options} docs/`, reader), /old|~/);
     await print("kv delete -recurse docs/");
     await put("docs/a", "{}");
-    assert.match(await print("kv history docs/"), /Value\n.*docs\/a +"{}"\n/);
+    assert.match(await print("kv history docs/"), /Value.*\n.*docs\/a +"{}"/);
   });
 
   it("shows an expiry as such", async () => {

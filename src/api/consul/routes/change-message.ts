@@ -1,10 +1,8 @@
 // The header with which a caller gives the reason for a change of keys.
+
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import {
-  CHANGE_MESSAGE_HEADER,
-  checkChangeMessage,
-  type WriteOptions,
-} from "../../../model/index.ts";
+import { CHANGE_MESSAGE_HEADER, checkChangeMessage } from "../../../lib/util/net/change-message.ts";
+import type { WriteOptions } from "../../../model/index.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteParameter } from "../route.ts";
 

@@ -15,3 +15,5 @@ export const MIN_ROW_BYTES = 128;
 export const LARGE_ANSWER_REUSE_MS = 1_000;
 /** Just under a second, which is the shortest common retry interval of DNS clients. */
 export const FIRST_REFETCH_DELAY_MS = 900;
+/** A server stores the answer to a question that is asked twice within this time. */
+export const REPEAT_WINDOW_MS = 10_000;

@@ -1,4 +1,6 @@
 import type { Clock } from "../../lib/platform/index.ts";
+import { asPromise } from "../../lib/util/async/maybe-async.ts";
+import { CacheAdmissionFilter } from "../../lib/util/collections/admission-filter.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type Answer,
@@ -7,12 +9,14 @@ import {
   type LastAnswer,
   MAX_SMALL_LOOKUP_ROWS,
   type Question,
+  toFetchedAnswer,
 } from "../../model/index.ts";
 import { type Entry, EntryTable, type NumberedAnswer } from "./entries.ts";
 import { AnswerLease, type AnswerLeaseOptions } from "./lease.ts";
 import {
   FIRST_REFETCH_DELAY_MS,
   LARGE_ANSWER_REUSE_MS,
+  REPEAT_WINDOW_MS,
   SERVER_ANSWER_BYTES_FACTOR,
 } from "./limits.ts";
 
@@ -30,11 +34,14 @@ export class AnswerStore implements Answers, Disposable {
   readonly #clock: Clock;
   readonly #entries: EntryTable;
   readonly #lease: AnswerLease | undefined;
+  /** Set on a server. */
+  readonly #repeats: CacheAdmissionFilter | undefined;
   #fetchCount = 0;
 
   constructor({ clock, isServer, isOutage, servers }: AnswerStoreOptions) {
     this.isOutage = isOutage;
     this.#clock = clock;
+    this.#repeats = isServer && servers ? new CacheAdmissionFilter() : undefined;
     this.#entries = new EntryTable(isServer ? SERVER_ANSWER_BYTES_FACTOR : 1);
     const invalidate = (entry: Entry | undefined): void =>
       entry?.invalidate(this.#lease?.currentAt ?? 0);
@@ -62,6 +69,13 @@ export class AnswerStore implements Answers, Disposable {
     return isRecent ? { ...this.#toAnswer<T>(entry), watch: undefined } : undefined;
   }
 
+  admits(question: Question<unknown>): boolean {
+    if (this.#repeats === undefined || this.#lease?.hasUncoveredChange === true) return true;
+    if (this.#repeats.isRepeat(question.key, this.#clock.now(), REPEAT_WINDOW_MS)) return true;
+    // A kept answer must not fall behind one that bypasses the store.
+    return this.#entries.get(question) !== undefined;
+  }
+
   async refresh<T>(question: Question<T>): Promise<Answer<T>> {
     const lease = this.#lease;
     const known = this.#entries.get(question);
@@ -76,12 +90,13 @@ export class AnswerStore implements Answers, Disposable {
       }
     }
     const entry = this.#entries.get(question) ?? this.#entries.add(question);
-    if (question.asker === "http") return toUntracked(await this.#fetch(entry, question));
+    if (question.asker === "http")
+      return toFetchedAnswer((await this.#fetch(entry, question)).answer as FetchedAnswer<T>);
     // A fetch that began before this lookup may lack something that the agent has shown since.
     const firstUsable = this.#fetchCount + 1;
     for (;;) {
       const fetched = await this.#joinOrFetch(entry, question);
-      if (fetched.number >= firstUsable) return toUntracked(fetched);
+      if (fetched.number >= firstUsable) return toFetchedAnswer(fetched.answer as FetchedAnswer<T>);
       const kept = this.find(question);
       if (kept !== undefined) return kept;
     }
@@ -128,11 +143,13 @@ export class AnswerStore implements Answers, Disposable {
     const number = ++this.#fetchCount;
     const { id, version } = entry;
     // A question that is asked only once costs the server no memory.
-    const isRepeated = entry.receivedAt !== Number.NEGATIVE_INFINITY;
+    const isRepeated = this.#repeats !== undefined || entry.receivedAt !== Number.NEGATIVE_INFINITY;
     const tracker = isRepeated ? this.#lease?.tracker : undefined;
     const requestedAt = this.#clock.now();
     entry.askedAt = requestedAt;
-    const answer = await question.fetch(tracker ? { tracker, id } : undefined).catch((error) => {
+    const answer = await asPromise(() =>
+      question.fetch(tracker ? { tracker, id } : undefined),
+    ).catch((error) => {
       const isRefused = error instanceof KvorumError && error.code === "permission-denied";
       if (isRefused) this.#entries.deleteToken(question.token);
       throw error;
@@ -172,12 +189,6 @@ export class AnswerStore implements Answers, Disposable {
     const confirmedAt = isTracked ? (this.#lease?.currentAt ?? currentAt) : currentAt;
     return this.#clock.now() - Math.max(currentAt, confirmedAt);
   }
-}
-
-/** Returns a fetched answer. Nothing may be built on it for later, since it may have changed. */
-function toUntracked<T>({ answer }: NumberedAnswer): Answer<T> {
-  const { value, rows, meta } = answer as FetchedAnswer<T>;
-  return { value, rows, meta, stalenessMs: meta?.lastContactMs ?? 0, watch: undefined };
 }
 
 function getIndex(answer: FetchedAnswer<unknown> | undefined): number {

@@ -53,7 +53,7 @@ export function recordRemoteLookup(
   );
 }
 
-/** Records a lookup that the agent has answered by itself. */
+/** Records a lookup that has needed no other agent. */
 export function recordKeptLookup(
   lookup: InternalLookup,
   answer: FetchedAnswer<unknown>,

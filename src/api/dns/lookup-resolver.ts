@@ -1,6 +1,13 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import type { Answer, Answers, Question, RequestOutcomes } from "../../model/index.ts";
+import { mapWhenReady, toAwaitable } from "../../lib/util/async/maybe-async.ts";
+import {
+  type Answer,
+  type Answers,
+  type Question,
+  type RequestOutcomes,
+  toFetchedAnswer,
+} from "../../model/index.ts";
 import type {
   DnsMemberList,
   DnsRegistrations,
@@ -78,10 +85,13 @@ export class LookupResolver implements Disposable {
     if (lookup.kind === "reverse") return this.#findAddressOwner(lookup, settings, sources);
     const question = buildLookupQuestion(lookup, settings, this.#context);
     const kept = this.#findKept(question, settings, sources);
-    if (kept === undefined) return this.#findRemote(lookup, question, settings, sources);
-    // Each denial must be counted, so its response is not cached.
-    if (recordKeptLookup(lookup, kept, this.#options) === "denied") sources.markUncacheable();
-    return this.#correctIfStale(lookup, kept, settings);
+    if (kept !== undefined) return this.#serve(lookup, kept, settings, sources);
+    if (!settings.allowStale || this.#options.answers?.admits(question) !== false)
+      return this.#findRemote(lookup, question, settings, sources);
+    const read = tryFetch(question);
+    return read instanceof Promise
+      ? this.#findRemote(lookup, question, settings, sources, read)
+      : this.#serve(lookup, read, settings, sources);
   }
 
   [Symbol.dispose](): void {
@@ -96,8 +106,20 @@ export class LookupResolver implements Disposable {
     const kept = allowStale ? this.#options.answers?.find(question) : undefined;
     if (kept?.watch === undefined) sources.markUncacheable();
     else sources.reads(kept.watch);
-    if (kept !== undefined) this.#countIfStale(kept);
     return kept;
+  }
+
+  /** Returns the result of a lookup that has needed no wait. */
+  #serve(
+    lookup: NamedLookup,
+    answer: Answer<LookupResult>,
+    settings: DnsSettings,
+    sources: ResponseDependencyTracker,
+  ): LookupResult {
+    this.#countIfStale(answer);
+    // Each denial must be counted, so its response is not cached.
+    if (recordKeptLookup(lookup, answer, this.#options) === "denied") sources.markUncacheable();
+    return this.#correctIfStale(lookup, answer, settings);
   }
 
   async #findRemote(
@@ -105,8 +127,9 @@ export class LookupResolver implements Disposable {
     question: Question<LookupResult>,
     settings: DnsSettings,
     sources: ResponseDependencyTracker,
+    started?: Promise<Answer<LookupResult>>,
   ): Promise<LookupResult> {
-    const outcome = await this.#ask(lookup, question, settings);
+    const outcome = await this.#ask(lookup, question, settings, started);
     if (outcome.kind === "failed") return FAILED_LOOKUP;
     if (outcome.kind === "answered") return this.#correctIfStale(lookup, outcome.answer, settings);
     const related = this.#options.answers?.listRelated(question);
@@ -166,10 +189,11 @@ export class LookupResolver implements Disposable {
     lookup: NamedLookup | ReverseLookup,
     question: Question<T>,
     settings: DnsSettings,
+    started?: Promise<Answer<T>>,
   ): Promise<LookupOutcome<T>> {
     const answers = settings.allowStale ? this.#options.answers : undefined;
     const ask = async (): Promise<Answer<T> | undefined> => {
-      const pending = answers?.refresh(question) ?? fetchDirectly(question);
+      const pending = started ?? answers?.refresh(question) ?? Promise.resolve(tryFetch(question));
       recordRemoteLookup(lookup, pending, this.#options);
       const answer = await pending.catch((error: unknown) => this.#logFailure(lookup.kind, error));
       if (answer !== undefined) this.#countIfStale(answer);
@@ -197,7 +221,11 @@ export class LookupResolver implements Disposable {
   }
 }
 
-async function fetchDirectly<T>(question: Question<T>): Promise<Answer<T>> {
-  const fetched = await question.fetch(undefined);
-  return { ...fetched, stalenessMs: fetched.meta?.lastContactMs ?? 0, watch: undefined };
+/** Fetches an answer without the store. An error becomes a rejection. */
+function tryFetch<T>(question: Question<T>): Answer<T> | Promise<Answer<T>> {
+  try {
+    return toAwaitable(mapWhenReady(question.fetch(undefined), toFetchedAnswer));
+  } catch (error) {
+    return Promise.reject(error);
+  }
 }

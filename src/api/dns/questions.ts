@@ -1,12 +1,15 @@
 // Turns DNS lookups into reads of the servers, in the form that the agent's store of answers takes.
+
 import { type Clock, runPageSteps } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
+import { type MaybeAsync, mapWhenReady, toAwaitable } from "../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
 import {
   type FetchedAnswer,
   MAX_SMALL_LOOKUP_ROWS,
   type Question,
+  type ReadMeta,
   type ReadOptions,
 } from "../../model/index.ts";
 import type { DnsRpcBackend } from "./interfaces.ts";
@@ -43,12 +46,15 @@ export function buildLookupQuestion(
     subject,
     maxStaleMs: settings.maxStaleMs,
     reuseMs: settings.useCache && (!isLocal || lookup.kind === "query") ? getReuseMs(settings) : 0,
-    async fetch(tracking) {
+    fetch(tracking) {
       const options = buildReadOptions(lookup.datacenter, token, settings, tracking);
-      const { value, meta } = await readLookup(lookup, options, context).catch((error: unknown) =>
-        toEmptyResult(lookup, error, context),
-      );
-      return { value, meta, rows: countRows(value) };
+      const recover = (error: unknown): LookupRead => toEmptyResult(lookup, error, context);
+      try {
+        const read = toAwaitable(readLookup(lookup, options, context));
+        return read instanceof Promise ? read.catch(recover) : read;
+      } catch (error) {
+        return recover(error);
+      }
     },
   };
 }
@@ -101,37 +107,44 @@ function getLookupKey(lookup: NamedLookup): string {
   }
 }
 
-type LookupRead = Omit<FetchedAnswer<LookupResult>, "rows">;
+type LookupRead = FetchedAnswer<LookupResult>;
 
-async function readLookup(
+/** Reads a lookup's data, which needs no promise on a server. */
+function readLookup(
   lookup: NamedLookup,
   options: ReadOptions,
   { backend, identity }: QuestionContext,
-): Promise<LookupRead> {
+): MaybeAsync<LookupRead> {
   switch (lookup.kind) {
-    case "node": {
-      const request = { node: lookup.node, options };
-      const { value, meta } = await backend.call("Catalog.NodeServices", request);
-      return { value: { kind: "node", node: value?.node }, meta };
-    }
+    case "node":
+      return mapWhenReady(
+        backend.call("Catalog.NodeServices", { node: lookup.node, options }),
+        ({ value, meta }) => toLookupRead({ kind: "node", node: value?.node }, meta),
+      );
     case "instances": {
       const { service, tag, connect } = lookup;
       const tags = tag === "" ? [] : [tag];
       const request = { service, connect, tags, nodeMeta: {}, near: "", options };
-      const { value, meta } = await backend.call("Health.ServiceNodes", request);
-      return { value: { kind: "instances", instances: value }, meta };
+      return mapWhenReady(backend.call("Health.ServiceNodes", request), ({ value, meta }) =>
+        toLookupRead({ kind: "instances", instances: value }, meta),
+      );
     }
     case "query": {
       const { nodeName: agent, datacenter } = identity;
       const source = { near: "", ip: lookup.clientIp, agent, datacenter };
       const request = { idOrName: lookup.query, connect: false, limit: 0, source, options };
-      const { found, meta } = await backend.call("Query.Execute", request);
       // A server tracks only the results that have no order.
-      return { value: { kind: "query", found, needsShuffle: meta.isTracked === true }, meta };
+      return mapWhenReady(backend.call("Query.Execute", request), ({ found, meta }) =>
+        toLookupRead({ kind: "query", found, needsShuffle: meta.isTracked === true }, meta),
+      );
     }
     default:
       return assertNever(lookup);
   }
+}
+
+function toLookupRead(value: LookupResult, meta?: ReadMeta): LookupRead {
+  return { value, rows: countRows(value), meta };
 }
 
 /** Returns the result for an unknown datacenter or prepared query, and rethrows other errors. */
@@ -139,9 +152,9 @@ function toEmptyResult(lookup: NamedLookup, error: unknown, context: QuestionCon
   if (!(error instanceof KvorumError)) throw error;
   if (error.code === "unknown-datacenter") context.onUnknownDatacenter(lookup.datacenter, error);
   else if (error.code !== "not-found" || lookup.kind !== "query") throw error;
-  if (lookup.kind === "node") return { value: { kind: "node", node: undefined } };
-  if (lookup.kind === "instances") return { value: { kind: "instances", instances: [] } };
-  return { value: { kind: "query", found: undefined, needsShuffle: false } };
+  if (lookup.kind === "node") return toLookupRead({ kind: "node", node: undefined });
+  if (lookup.kind === "instances") return toLookupRead({ kind: "instances", instances: [] });
+  return toLookupRead({ kind: "query", found: undefined, needsShuffle: false });
 }
 
 function getReuseMs({ cacheMaxAgeMs, maxStaleMs }: DnsSettings): number {

@@ -124,7 +124,7 @@ export class DnsResponder {
     const place = { key: cacheKey?.key, chance: random.int(CHANCE_RANGE) };
     const cached =
       cacheKey === undefined ? undefined : this.#cache.get(cacheKey.key, startedAt, place.chance);
-    if (cached !== undefined && this.#options.resolver.canUseCache(this.#settings)) {
+    if (cached && (!cached.usesAnswers || this.#options.resolver.canUseCache(this.#settings))) {
       const copy = Buffer.allocUnsafe(cached.message.length);
       cached.message.copy(copy);
       copy[0] = bytes[0] ?? 0;
@@ -225,7 +225,7 @@ export class DnsResponder {
     if (written !== undefined && key !== undefined && sources.cacheable) {
       this.#cache.put(
         key,
-        { ...V8_SPREAD_WORKAROUND, ...written, reverse },
+        { ...V8_SPREAD_WORKAROUND, ...written, reverse, usesAnswers: sources.hasWatches },
         {
           sources,
           shuffledCount: reply.shuffledCount,

@@ -1,4 +1,5 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
+import { CacheAdmissionFilter } from "../../lib/util/collections/admission-filter.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { EncodedReply } from "./encode.ts";
 import { LABEL_MAX_BYTES, SHORT_CACHE_TTL_MS } from "./limits.ts";
@@ -16,12 +17,6 @@ const MAX_CACHEABLE_QUERY_BYTES = 512;
 const MIN_SHUFFLED_COPIES = 8;
 const MAX_HITS_PER_SHUFFLED_COPY = 64;
 /**
- * Size of the hash table that detects repeated queries. A response is cached only if its query is
- * repeated. Each slot takes 12 bytes.
- */
-const CACHE_ADMISSION_TABLE_SIZE = 65_536;
-
-/**
  * A response cache key and the offset at which the question name ends. The offset is used to copy
  * the letter case of the queried name into a cached response.
  */
@@ -38,6 +33,8 @@ const folded = Buffer.alloc(MAX_CACHEABLE_QUERY_BYTES);
 export interface CachedDnsResponse extends EncodedReply {
   /** Whether the query was a reverse lookup. */
   readonly reverse: boolean;
+  /** Whether the response was built from answers of the agent's store. */
+  readonly usesAnswers: boolean;
 }
 
 interface Variant extends CachedDnsResponse {
@@ -174,31 +171,6 @@ function countVariants(shuffledCount: number): number {
   if (shuffledCount <= 1) return 1;
   return Math.ceil(MIN_SHUFFLED_COPIES / shuffledCount) * shuffledCount;
 }
-
-/**
- * Detects keys that repeat within a time window, so that one-off queries are not cached. Stores
- * only hashes, in a fixed-size table. After a slot collision, a key is treated as new.
- */
-class CacheAdmissionFilter {
-  readonly #hashes = new Uint32Array(CACHE_ADMISSION_TABLE_SIZE);
-  readonly #seenAt = new Float64Array(CACHE_ADMISSION_TABLE_SIZE);
-
-  /** Records the key and returns whether it was already seen in the last `withinMs`. */
-  isRepeat(key: string, now: MonotonicMs, withinMs: number): boolean {
-    let hash = FNV_OFFSET;
-    for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), FNV_PRIME);
-    const mark = hash >>> 0;
-    const slot = ((mark ^ (mark >>> 15)) >>> 0) % CACHE_ADMISSION_TABLE_SIZE;
-    const known = this.#hashes[slot] === mark && now - (this.#seenAt[slot] ?? 0) < withinMs;
-    this.#hashes[slot] = mark;
-    this.#seenAt[slot] = now;
-    return known;
-  }
-}
-
-/** FNV-1a, 32 bits. */
-const FNV_OFFSET = 0x811c9dc5;
-const FNV_PRIME = 0x01000193;
 
 /**
  * Returns the cache key of a query, or `undefined` if the query is not cacheable. The key is the

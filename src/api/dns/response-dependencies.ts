@@ -18,6 +18,10 @@ export class ResponseDependencyTracker {
     this.#watches = undefined;
   }
 
+  get hasWatches(): boolean {
+    return this.#watches !== undefined && this.#watches.length > 0;
+  }
+
   get cacheable(): boolean {
     return this.#watches !== undefined;
   }

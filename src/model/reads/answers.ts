@@ -1,4 +1,5 @@
 // Agents keep the answers to stale reads of the catalog, until a server says that they have changed.
+import type { MaybeAsync } from "../../lib/util/async/maybe-async.ts";
 import { nonNegativeIntSchema, optional, record, stringSchema } from "../../lib/util/schema.ts";
 import type { StreamPosition } from "../changes.ts";
 import { defineMethod, RPC_TIMEOUT_MS, returns } from "../method.ts";
@@ -75,7 +76,7 @@ export interface Question<T> {
   /** How long an answer may be reused even if no server vouches for it. */
   readonly reuseMs: number;
   /** Reads from the servers, with `tracking` in the options of the read. */
-  fetch(tracking: AnswerTracking | undefined): Promise<FetchedAnswer<T>>;
+  fetch(tracking: AnswerTracking | undefined): MaybeAsync<FetchedAnswer<T>>;
 }
 
 export interface Answer<T> extends FetchedAnswer<T> {
@@ -83,6 +84,11 @@ export interface Answer<T> extends FetchedAnswer<T> {
   readonly stalenessMs: number;
   /** Set while a server tracks the answer. Calls `changed` once, when that ends. */
   readonly watch: ((changed: () => void) => Disposable) | undefined;
+}
+
+/** Returns an answer straight from its fetch. Nothing may be built on it for later use. */
+export function toFetchedAnswer<T>({ value, rows, meta }: FetchedAnswer<T>): Answer<T> {
+  return { value, rows, meta, stalenessMs: meta?.lastContactMs ?? 0, watch: undefined };
 }
 
 /** An answer that may be outdated. */
@@ -100,6 +106,11 @@ export interface Answers {
   isTrusted(maxStaleMs: number): boolean;
   /** Returns a kept answer, if one is as right as a fetched one would be. */
   find<T>(question: Question<T>): Answer<T> | undefined;
+  /**
+   * Reports whether a question should pass through the store. A server reads its own state more cheaply
+   * than it stores an answer, so it stores only those to questions that have just been asked before.
+   */
+  admits(question: Question<unknown>): boolean;
   /** Confirms the kept answer with a server, or fetches another. Rejects as `question.fetch` does. */
   refresh<T>(question: Question<T>): Promise<Answer<T>>;
   findLast<T>(question: Question<T>): LastAnswer<T> | undefined;

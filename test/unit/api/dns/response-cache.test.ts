@@ -9,7 +9,7 @@ import { ResponseCache } from "../../../../src/api/dns/response-cache.ts";
 import { ResponseDependencyTracker } from "../../../../src/api/dns/response-dependencies.ts";
 import type { MonotonicMs } from "../../../../src/lib/platform/index.ts";
 
-const answer = { message: Buffer.from("answer"), serials: [], reverse: false };
+const answer = { message: Buffer.from("answer"), serials: [], reverse: false, usesAnswers: true };
 const at = (ms: number): MonotonicMs => ms as MonotonicMs;
 
 describe("ResponseCache", () => {

@@ -79,8 +79,8 @@ class ApiRequestAudit implements RequestAudit {
     const { config, access } = this.#context;
     if (!config.accessControl) return UNKNOWN_CALLER;
     try {
-      const { accessorId } = await access.authorizer(token);
-      return { accessorId };
+      const { accessorId, tokenName } = await access.authorizer(token);
+      return { accessorId, tokenName };
     } catch (error) {
       crashOnBug(error);
       return UNKNOWN_CALLER;

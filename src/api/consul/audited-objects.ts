@@ -2,13 +2,14 @@
 import type { AuditedObject } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
-import type {
-  AclPermissions,
-  AclQueryResult,
-  KvReadOp,
-  KvWriteOp,
-  MethodRequest,
-  TxnOp,
+import {
+  type AclPermissions,
+  type AclQueryResult,
+  getTokenName,
+  type KvReadOp,
+  type KvWriteOp,
+  type MethodRequest,
+  type TxnOp,
 } from "../../model/index.ts";
 
 /** Returns the key or prefix that an operation writes. A read or a condition has none. */
@@ -90,7 +91,7 @@ export function describeAclRows(
   const objects = [
     ...aclTokens.map((token) => ({
       type: "token",
-      name: token.description,
+      name: getTokenName(token),
       id: token.id,
       grants: [
         ...(token.legacyType === "" ? [] : [`legacy:${token.legacyType}`]),

@@ -7,7 +7,7 @@ const READ_METHODS = ["GET", "HEAD", "OPTIONS"];
 /** Token and access reviews are sent with POST, but change nothing. */
 const REVIEW_PATH = /^\/apis\/(authentication|authorization)\.k8s\.io\//;
 
-type Caller = Pick<AuditRecord, "accessorId" | "user" | "from">;
+type Caller = Pick<AuditRecord, "accessorId" | "tokenName" | "user" | "from">;
 
 /** Writes the audit record of a write, an interactive stream or a denied request. */
 export class RequestAudit {
@@ -54,6 +54,7 @@ export class RequestAudit {
     const { remoteAddress, remotePort } = this.#socket;
     return {
       accessorId: caller?.acl?.accessorId ?? "",
+      tokenName: caller?.acl?.tokenName,
       user: caller?.user.username,
       from: remoteAddress === undefined ? "" : formatAddress(remoteAddress, remotePort),
     };

@@ -247,7 +247,7 @@ describe("the audit record of a route [slow]", () => {
       const query = `?token=${admin.SecretID}&note=${SECRET}&password=${SECRET}`;
       const body = sample?.body ?? (route.body && { Key: SECRET, Token: SECRET, Secret: SECRET });
       const { auth, request, objects, text } = await audit(`${route.method} ${path}${query}`, body);
-      assert.equal(auth.accessor_id, admin.AccessorID);
+      assert.deepEqual(auth, { accessor_id: admin.AccessorID, description: "Ada" });
       // The ID of a token that does not exist may be a secret.
       if (/acl\/(destroy|clone|token)\//.test(path)) assert.match(request.endpoint, /<hidden>$/);
       else assert.equal(request.endpoint, path);
@@ -329,7 +329,10 @@ describe("the audit record of a route [slow]", () => {
     const { AccessorID, SecretID } = JSON.parse(login.text);
     const write = await audit("PUT /v1/kv/a", "x", SecretID);
     const logout = await audit("POST /v1/acl/logout", undefined, SecretID);
-    for (const { auth } of [login, write, logout]) assert.equal(auth.accessor_id, AccessorID);
+    const description = "ada@example.com via staff";
+    for (const { auth } of [login, write, logout])
+      assert.deepEqual(auth, { accessor_id: AccessorID, description });
+    assert.deepEqual(login.objects, ["use auth-method staff", `write token ${description}`]);
     assert.ok(!JSON.stringify(records).includes(SecretID));
   });
 

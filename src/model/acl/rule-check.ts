@@ -5,6 +5,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { asJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { forEachInSteps } from "../../lib/util/steps.ts";
 import {
+  isGlobalResource,
   KEYWORDS,
   NAMED_RESOURCES,
   type NamedRule,
@@ -14,7 +15,7 @@ import {
 
 export interface RuleMistake {
   /**
-   * `keyword`: the parser ignores this part of the text. `name`: the rule applies, but only to a
+   * `keyword`: the parser ignores or refuses this part of the text. `name`: the rule applies, but only to a
    * name that is spelled exactly so, which a policy's author rarely means.
    */
   readonly kind: "keyword" | "name";
@@ -26,19 +27,23 @@ export interface RuleMistake {
 const UNUSED_KEYWORDS: readonly string[] = ["identity", "identity_prefix", "peering"];
 const MAX_LISTED_MISTAKES = 20;
 
-/** Returns the mistakes in a policy's rules, or none if the server will reject them anyway. */
+/** Returns the mistakes in a policy's rules, or none if the text is not valid HCL or JSON. */
 export function* findRuleMistakes(text: string): Generator<void, readonly RuleMistake[]> {
   if (text.trim() === "") return [];
+  const mistakes: RuleMistake[] = [];
   let tree: JsonObject;
   let named: readonly NamedRule[];
   try {
-    ({ named } = yield* parseAclRulesInSteps(text));
     tree = asJsonObject(yield* parseHclInSteps(text));
+    // The parser refuses these too, but with Consul's message, which shows a Go struct.
+    yield* forEachInSteps(listInvalidLevels(tree), (message) => {
+      if (message !== undefined) mistakes.push({ kind: "keyword", message });
+    });
+    ({ named } = yield* parseAclRulesInSteps(text));
   } catch (error) {
-    if (error instanceof KvorumError) return [];
+    if (error instanceof KvorumError) return mistakes;
     throw error;
   }
-  const mistakes: RuleMistake[] = [];
   yield* forEachInSteps(listIgnoredParts(tree), (message) => {
     if (message !== undefined) mistakes.push({ kind: "keyword", message });
   });
@@ -58,6 +63,32 @@ export function formatRuleMistakes(mistakes: readonly RuleMistake[]): string {
   if (mistakes.length > lines.length)
     lines.push(`  ... and ${mistakes.length - lines.length} more`);
   return ["These rules would not match what they appear to:", ...lines].join("\n");
+}
+
+/** Yields a message for each misspelled access level, and `undefined` for the other rules. */
+function* listInvalidLevels(tree: JsonObject): Generator<string | undefined> {
+  for (const [spelling, value] of Object.entries(tree)) {
+    const keyword = spelling.toLowerCase();
+    if (!KEYWORDS.has(keyword)) continue;
+    if (isGlobalResource(keyword)) yield describeInvalidLevel(keyword, value, false);
+    for (const [name, bodies] of toBlocks(value).flatMap((block) => Object.entries(block)))
+      for (const [field, level] of toBlocks(bodies).flatMap((body) => Object.entries(body))) {
+        const rule = `${keyword} ${JSON.stringify(name)}`;
+        if (/^(policy|intentions)$/i.test(field))
+          yield describeInvalidLevel(rule, level, /^key(_prefix)?$/.test(keyword));
+      }
+  }
+}
+
+function describeInvalidLevel(
+  rule: string,
+  level: JsonValue | undefined,
+  allowsList: boolean,
+): string | undefined {
+  const levels = allowsList ? ["read", "list", "write"] : ["read", "write"];
+  if (typeof level !== "string" || ["", "deny", ...levels].includes(level.toLowerCase()))
+    return undefined;
+  return `${rule}: ${JSON.stringify(level)} is not an access level. Use ${levels.join(", ")} or deny`;
 }
 
 /** Yields a message for each part that the parser ignores, and `undefined` for the other rules. */

@@ -20,6 +20,18 @@ describe("the check of ACL rules", () => {
     [deny('key-prefix "a/"'), "keyword", /^"key-prefix".*Use key_prefix$/],
     [deny('kv "a"'), "keyword", /^"kv".*Use one of .*key_prefix/],
     [`namespace "a" { ${deny('key "a"')} }`, "keyword", /^"namespace"/],
+    [
+      'key "a" { policy = "wirte" }',
+      "keyword",
+      /^key "a": "wirte" is not.*read, list, write or deny$/,
+    ],
+    [
+      'node "a" { policy = "list" }',
+      "keyword",
+      /"list" is not an access level. Use read, write or/,
+    ],
+    ['service "a" { policy = "read" intentions = "no" }', "keyword", /"no" is not an access level/],
+    ['Operator = "reed"', "keyword", /^operator: "reed" is not an access level/],
     ['key_prefix = "deny"', "keyword", /key_prefix "NAME" \{/],
     [deny("key_prefix"), "keyword", /key_prefix "NAME" \{/],
     [`key_prefix "" { policy = "read" ${deny('key "a"')} }`, "keyword", /^key_prefix "".*"key"/],

@@ -39,6 +39,10 @@ export function fileExists(path: string): boolean {
   return existsSync(path);
 }
 
+export async function isRegularFile(path: string): Promise<boolean> {
+  return (await stat(path).catch(() => undefined))?.isFile() === true;
+}
+
 export async function isDirectory(path: string): Promise<boolean> {
   try {
     return (await stat(path)).isDirectory();

@@ -5,6 +5,7 @@ import { readConnectionToken, readTlsFiles } from "../api-flags.ts";
 import type { DockerCommand } from "../docker/command.ts";
 import { formatDockerTable } from "../docker/table.ts";
 import type { FlagSet } from "../flags.ts";
+import { isRegularFile } from "../input.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import {
   DEFAULT_CONTEXT,
@@ -20,6 +21,7 @@ export const contextSetCommand: DockerCommand = {
   usage: "context set [OPTIONS] NAME",
   help: `Create or replace a context from the connection options
 
+It saves the path of a token file, so later commands use that file's current token.
 Without --http-addr, it also saves the address, token and TLS files that the environment names.`,
   flags: [],
   ignoresContext: true,
@@ -66,11 +68,11 @@ export const contextListCommand: DockerCommand = {
   ignoresContext: true,
   async execute({ flags, terminal }) {
     const { current, contexts } = await readContexts(terminal.env);
-    const entries = Object.entries(contexts).map(([Name, { address, token }]) => ({
+    const entries = Object.entries(contexts).map(([Name, { address, token, tokenFile }]) => ({
       Name,
       Current: Name === current,
       Address: address,
-      HasToken: token !== undefined,
+      HasToken: (token ?? tokenFile) !== undefined,
     }));
     const rows = entries.map(({ Name, Current, Address, HasToken }) => [
       Current ? `${Name} *` : Name,
@@ -102,14 +104,31 @@ export const contextRemoveCommand: DockerCommand = {
 async function buildContext(flags: FlagSet, env: Environment): Promise<SavedContext> {
   const given = flags.string("http-addr") || getEnvVariable(env, "HTTP_ADDR") || "127.0.0.1:8500";
   const needsScheme = clientOptionsOf(env).ssl === true && !given.includes("://");
-  const token = await readConnectionToken(flags, env);
+  const token = await buildTokenSetting(flags, env);
   const { caFile, caPath, clientCert, clientKey, serverName } = readTlsFiles(flags, env);
   return {
     address: needsScheme ? `https://${given}` : given,
-    ...(token && { token }),
+    ...token,
     ...(caFile && { caFile: resolve(caFile) }),
     ...(caPath && { caPath: resolve(caPath) }),
     ...(clientCert && { clientCert: resolve(clientCert), clientKey: resolve(clientKey) }),
     ...(serverName && { serverName }),
   };
+}
+
+/** Keeps the path of a token file, because the token in it may be rotated. */
+async function buildTokenSetting(
+  flags: FlagSet,
+  env: Environment,
+): Promise<Pick<SavedContext, "token" | "tokenFile">> {
+  const token = await readConnectionToken(flags, env);
+  const file = flags.has("token") ? "" : flags.string("token-file", clientOptionsOf(env).tokenFile);
+  if (file !== "" && (await canBeReadAgain(resolve(file)))) return { tokenFile: resolve(file) };
+  return token === "" ? {} : { token };
+}
+
+/** A pipe, or a descriptor such as `/dev/stdin`, means nothing to a later command. */
+async function canBeReadAgain(path: string): Promise<boolean> {
+  if (/^\/(dev\/(stdin|fd)|proc)\b/.test(path)) return false;
+  return isRegularFile(path);
 }

@@ -15,6 +15,7 @@ export const DEFAULT_CONTEXT = "default";
 export interface SavedContext {
   readonly address: string;
   readonly token?: string;
+  readonly tokenFile?: string;
   readonly caFile?: string;
   readonly caPath?: string;
   readonly clientCert?: string;
@@ -34,6 +35,7 @@ const savedContextsSchema = record<SavedContexts>({
     record<SavedContext>({
       address: stringSchema,
       token: optionalText,
+      tokenFile: optionalText,
       caFile: optionalText,
       caPath: optionalText,
       clientCert: optionalText,
@@ -106,9 +108,12 @@ export async function applyContext(flags: FlagSet, env: Environment): Promise<En
   }
   // A CA file takes precedence over a CA directory, so a setting of either replaces both.
   const hasOwnCa = flags.has("ca-path") || getEnvVariable(env, "CAPATH") !== undefined;
+  // A token file takes precedence over a token, so any other token must replace the file.
+  const hasOwnToken = flags.has("token") || getEnvVariable(env, "HTTP_TOKEN") !== undefined;
   const variables = Object.entries({
     HTTP_ADDR: context.address,
     HTTP_TOKEN: context.token,
+    HTTP_TOKEN_FILE: hasOwnToken ? undefined : context.tokenFile,
     CACERT: hasOwnCa ? undefined : context.caFile,
     CAPATH: context.caPath,
     CLIENT_CERT: context.clientCert,

@@ -63,6 +63,18 @@ describe("kvorum context", () => {
     assert.equal(await probe("-context=there"), "saved undefined");
   });
 
+  it("follows its token file through a rotation, and yields to any other token", async () => {
+    const path = join(HOME, "token.txt");
+    writeFileSync(path, "first\n");
+    await run(`context set file --http-addr ${saved.address} --token-file ${relative(".", path)}`);
+    writeFileSync(path, "second\n");
+    assert.equal(await probe("-context=file"), "saved second");
+    rmSync(path);
+    assert.ok((await probe("-context=file")).includes(path));
+    assert.equal(await probe("-context=file -token=flag"), "saved flag");
+    assert.equal(await probe("-context=file", { CONSUL_HTTP_TOKEN: "variable" }), "saved variable");
+  });
+
   it("reads its TLS files by their absolute paths", async () => {
     const path = join(HOME, "ca.pem");
     writeFileSync(path, TEST_CA_CERT);

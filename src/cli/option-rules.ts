@@ -10,6 +10,7 @@ interface OptionRule {
 
 /** By the command's name. Commands whose messages must match Consul's or Docker's check more. */
 export const OPTION_RULES: Readonly<Record<string, readonly OptionRule[]>> = {
+  "acl apply": [{ options: ["force"], needs: ["prune"] }],
   "acl set-agent-token": [{ options: ["datacenter"], needs: [] }],
   "compose exec": [{ options: ["interactive", "tty"], excludes: ["detach"] }],
   "compose run": [{ options: ["interactive", "tty"], excludes: ["detach"] }],

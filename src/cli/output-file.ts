@@ -1,4 +1,3 @@
-import { createWriteStream } from "node:fs";
 import { mkdir, open, readdir, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Writable } from "node:stream";
@@ -17,7 +16,7 @@ export async function writeOutputFile(
   write: (file: Writable) => Promise<void>,
 ): Promise<void> {
   const existing = await stat(path).catch(() => undefined);
-  if (existing?.isFile() === false) return write(createWriteStream(path));
+  if (existing?.isFile() === false) return write((await open(path, "w")).createWriteStream());
   const target = existing !== undefined && path.startsWith("/dev/") ? await realpath(path) : path;
   const temporary = `${target}.partial${process.pid}`;
   try {

@@ -20,7 +20,7 @@ export interface AutoConfigAuthRules {
 }
 
 /** The fields of an auth method that determine how it authenticates. */
-type MethodSettings = Pick<AclAuthMethodRow, "type" | "config">;
+export type AuthMethodSettings = Pick<AclAuthMethodRow, "type" | "config">;
 
 /**
  * Validates auth methods and authenticates bearer tokens. All methods throw `KvorumError` with
@@ -28,12 +28,12 @@ type MethodSettings = Pick<AclAuthMethodRow, "type" | "config">;
  */
 export interface AuthMethodService {
   /** Validates an auth method's settings. If `offline` is set, does not contact the key server. */
-  check(method: MethodSettings, options?: { readonly offline: boolean }): void | Promise<void>;
-  checkSelector(method: MethodSettings, selector: string): void;
+  check(method: AuthMethodSettings, options?: { readonly offline: boolean }): void | Promise<void>;
+  checkSelector(method: AuthMethodSettings, selector: string): void;
   /** Returns the variables that the method's binding rules may use, with placeholder values. */
-  variables(method: AclAuthMethodRow): Readonly<Record<string, string>>;
+  variables(method: AuthMethodSettings): Readonly<Record<string, string>>;
   /** Rejects with code `permission-denied` if the bearer token is not valid. */
-  authenticate(method: MethodSettings, bearerToken: string): Promise<LoginIdentity>;
+  authenticate(method: AuthMethodSettings, bearerToken: string): Promise<LoginIdentity>;
 }
 
 /** A stub for servers started without auth methods. */

@@ -1,6 +1,13 @@
 export type { ServerAclSettings } from "./access/tokens.ts";
-export type { AuthMethodService, LoginIdentity } from "./auth-method-service.ts";
+export type {
+  AuthMethodService,
+  AuthMethodSettings,
+  LoginIdentity,
+} from "./auth-method-service.ts";
 export { CommandTimers } from "./command-timers.ts";
+export { checkIdentities } from "./endpoints/acl/grants.ts";
+export { checkBindingRule } from "./endpoints/acl/methods.ts";
+export { checkAclName, checkUnreservedName } from "./endpoints/acl/policies.ts";
 export type {
   DatacenterRouter,
   GossipPoolService,

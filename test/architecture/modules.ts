@@ -201,6 +201,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "daemon/config",
     "server/snapshot-archive",
     "server/consul-snapshot",
+    "server/auth-methods",
     "server",
     "daemon/migration",
     "daemon/migration/takeover",

@@ -24,6 +24,8 @@ interface DifferenceOptions {
   readonly showsPaths: boolean;
   /** Prints one line for each key, in the order of the plan. */
   readonly isOneLine: boolean;
+  /** Shows even a short text as lines, instead of as a quoted string. */
+  readonly showsLines?: boolean;
   /** Why the plan skips its superseded keys. */
   readonly conflictReason: string;
 }
@@ -69,7 +71,8 @@ function formatChange(change: ShownChange, options: DifferenceOptions): string {
   }
   if (hidesValues) return name + note;
   const values = [before, after].filter((value) => value !== undefined);
-  const isLongText = values.every((value) => isUtf8(value)) && !values.every(fitsOneLine);
+  const isLongText =
+    values.every((value) => isUtf8(value)) && (options.showsLines || !values.every(fitsOneLine));
   if (isOneLine || !isLongText || (change.action !== "update" && !showsAll)) {
     const start = isOneLine && before && after ? findPreviewStart(`${before}`, `${after}`) : 0;
     return `${name} ${values.map((value) => previewValue(value, start)).join(" -> ")}${note}`;

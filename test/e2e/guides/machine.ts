@@ -51,6 +51,7 @@ export class Machine {
     this.host = new Host({ name: `node-${number}`, address, namespace, directory, engineCommand });
     this.write("/etc/docker/daemon.json", "{}");
     this.write("/etc/kvorum/kvorum.hcl", readProjectFile("packaging/kvorum.hcl"));
+    mkdirSync(this.#relocate("/var/log/kvorum"), { recursive: true });
   }
 
   /** Powers the machine on, and starts its engine if it has one. */
@@ -188,7 +189,7 @@ export class Machine {
   /** Moves system paths into the test's directory, where all machines share `/mnt/backups`. */
   #relocate(text: string): string {
     return text
-      .replace(/\/(etc\/(kvorum|docker)|var\/lib\/kvorum)/g, `${this.#home}$&`)
+      .replace(/\/(etc\/(kvorum|docker)|var\/(lib|log)\/kvorum)/g, `${this.#home}$&`)
       .replaceAll("/mnt/backups", join(this.#home, "../../backups"));
   }
 }

@@ -8,7 +8,7 @@ import { findMissingNetworkRequirement } from "../../support/network.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
 import { Lab } from "./lab.ts";
 import type { Machine } from "./machine.ts";
-import type { PageReader } from "./page.ts";
+import { type PageReader, readCurrentPage } from "./page.ts";
 import type { ApplicationReport } from "./store-application.ts";
 
 const MISSING =
@@ -99,6 +99,13 @@ class Site implements AsyncDisposable {
       }
   }
 
+  /** Checks that each restarted server has a certificate from the new CA. */
+  async checkHttps(): Promise<void> {
+    const client = this.lab.machine("node-4");
+    for (const { host } of this.lab.select("servers"))
+      await client.run(`curl -fsS --cacert ca.pem https://${host.address}:8501/v1/status/leader`);
+  }
+
   async checkFailingInstancesLeaveDns(): Promise<void> {
     const failing = this.lab.machine("node-4");
     await this.#waitForInstances(this.#clients);
@@ -158,6 +165,8 @@ export async function followProductionGuide(t: TestContext, readPage: PageReader
     "The storage key": () => site.checkReplaced("storage"),
     "Restart the servers": () => site.checkApplications(),
     "Restart the clients": async () => {
+      // The previous release's page has no HTTPS.
+      if (readPage === readCurrentPage) await site.checkHttps();
       await site.checkRevoked();
       await site.checkFailingInstancesLeaveDns();
       await until("no problem remains", () => site.lab.machine("node-1").run("kvorum status"));

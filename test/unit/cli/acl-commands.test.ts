@@ -206,6 +206,13 @@ describe("a policy with a rule that cannot match [slow]", () => {
 });
 
 describe("an ACL command with an option that would have no effect [slow]", () => {
+  const ARGUMENTS: Readonly<Record<string, string>> = {
+    "acl apply": " a",
+    "acl can": " read key a",
+    "acl set-agent-token": " agent a",
+    "acl translate-rules": " a",
+  };
+
   async function assertRefused(line: string, message: RegExp): Promise<void> {
     await using scripted = await ScriptedAgent.start([]);
     const { code, err } = await kvorum(line.split(" "), scripted);
@@ -217,11 +224,11 @@ describe("an ACL command with an option that would have no effect [slow]", () =>
   it("refuses it in every command", async () => {
     for (const [name, { flags = [] }] of await loadAclCommands()) {
       await assertRefused(`${name} a b c -token=x`, /-token must come before/);
-      const args = { "acl set-agent-token": " agent a", "acl translate-rules": " a" }[name] ?? "";
+      const args = ARGUMENTS[name] ?? "";
       for (const flag of flags.filter(({ kind }) => kind === "string"))
         await assertRefused(`${name} -${flag.name}=a -${flag.name}=b${args}`, /only once/);
       if (flags.some((flag) => flag.name === "format"))
-        await assertRefused(`${name} -format=yaml`, /-format must be/);
+        await assertRefused(`${name} -format=yaml${args}`, /-format must be/);
       if (!/ (list|read|preview|translate-rules)$/.test(name))
         await assertRefused(`${name} -stale${args}`, /-stale/);
     }

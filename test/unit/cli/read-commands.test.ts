@@ -26,6 +26,7 @@ function findReadCommands(commands: CommandGroup["commands"]): readonly string[]
 const READ_COMMANDS = [...findReadCommands(COMMANDS), "keyring", "kv retain", "maint"];
 const ARGUMENTS: Record<string, string> = {
   "acl auth-method read": "-name web",
+  "acl can": "read key app/a",
   "acl policy read": "-name global-management",
   "acl role read": "-name web",
   "acl templated-policy preview": "-name builtin/dns",

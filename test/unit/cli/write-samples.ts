@@ -7,6 +7,7 @@ const PROJECT = "-f DIR/compose.yaml";
 const EXPORT = JSON.stringify([{ key: "app/imported", value: "MQ==" }]);
 
 export const FILES: Readonly<Record<string, string>> = {
+  "acl/new.hcl": 'operator = "read"',
   "compose.yaml": `name: shop
 services:
   web:
@@ -40,6 +41,7 @@ export const SETUP: readonly Sample[] = [
 ];
 
 export const SAMPLES: Readonly<Record<string, readonly Sample[]>> = {
+  "acl apply": ["-yes DIR/acl"],
   "acl auth-method create": ["-name new -type jwt -config {}"],
   "acl auth-method delete": ["-name web"],
   "acl auth-method update": ["-name web", "-name web -no-merge -config {}"],

@@ -1,7 +1,7 @@
 // Checks every command that writes: it either uses each part of its command line, or sends nothing.
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
@@ -60,7 +60,7 @@ function isCheck(url: string, body: string): boolean {
   if (url.startsWith("/v1/kv-history/restore/")) return body === "[]";
   if (url.startsWith("/v1/workload/apply")) return JSON.parse(body).dryRun === true;
   if (url.startsWith("/v1/operator/kvorum/migration")) return url.includes("dry-run");
-  return url.startsWith("/v1/internal/acl/authorize") || url.includes(`cas=${2 ** 53 - 1}`);
+  return url.startsWith("/v1/internal/acl/") || url.includes(`cas=${2 ** 53 - 1}`);
 }
 
 describe("a command that writes [slow]", () => {
@@ -125,6 +125,7 @@ describe("a command that writes [slow]", () => {
 
   before(async () => {
     directory = createTempDirectory("cli");
+    mkdirSync(join(directory, "acl"));
     for (const [name, text] of Object.entries(FILES)) writeFileSync(join(directory, name), text);
     const acl = { enabled: true, default_policy: "deny", tokens: { master: ROOT, agent: ROOT } };
     const settings = { acl, engine: "none" };

@@ -1,11 +1,14 @@
 import { type CommandGroup, fromModule } from "../../tree.ts";
 
+const fromApply = fromModule(() => import("./apply/command.ts"));
+const fromCan = fromModule(() => import("./can.ts"));
 const fromMethod = fromModule(() => import("./method.ts"));
 const fromMisc = fromModule(() => import("./misc-commands.ts"));
 const fromPolicy = fromModule(() => import("./policy.ts"));
 const fromRole = fromModule(() => import("./role.ts"));
 const fromTemplatedPolicy = fromModule(() => import("./templated-policy.ts"));
 const fromToken = fromModule(() => import("./token.ts"));
+const fromTokenClone = fromModule(() => import("./token-clone.ts"));
 
 const aclPolicy: CommandGroup = {
   kind: "group",
@@ -41,7 +44,7 @@ const aclToken: CommandGroup = {
   usage: "acl token <subcommand> [options]",
   help: "A token identifies the caller. Requests carry its SecretID, and management commands refer to it by its AccessorID.",
   commands: {
-    clone: fromToken("tokenCloneCommand", "Copies a token"),
+    clone: fromTokenClone("tokenCloneCommand", "Copies a token"),
     create: fromToken("tokenCreateCommand", "Creates a token"),
     delete: fromToken("tokenDeleteCommand", "Removes a token"),
     list: fromToken("tokenListCommand", "Lists the tokens"),
@@ -100,9 +103,11 @@ export const aclCommandGroup: CommandGroup = {
   usage: "acl <subcommand> [options] [args]",
   help: 'Manages ACL tokens, policies and roles. For example, to create the initial token and then a token for a web server:\n\n    $ kvorum acl bootstrap\n    $ kvorum acl policy create -name web -rules \'service "web" { policy = "write" }\'\n    $ kvorum acl token create -policy-name web',
   commands: {
+    apply: fromApply("aclApplyCommand", "Makes policies, roles and binding rules match files"),
     "auth-method": aclMethod,
     "binding-rule": aclRule,
     bootstrap: fromMisc("aclBootstrapCommand", "Creates the initial management token"),
+    can: fromCan("aclCanCommand", "Says whether a token or policy allows an access, and why"),
     policy: aclPolicy,
     role: aclRole,
     "set-agent-token": fromMisc("setAgentTokenCommand", "Sets one of an agent's ACL tokens"),

@@ -1,20 +1,18 @@
-import { pipeline } from "node:stream/promises";
-import { toFileError } from "../../../lib/util/file-error.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, runWithClient, withApiClient } from "../../command-helpers.ts";
 import { readSecretArgument, readTextArgument } from "../../input.ts";
-import { writeOutputFile } from "../../output-file.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
 import { ACL_API_FLAGS, findConflictingFlags, findMissingFlag } from "./resources.ts";
 import { TOKEN_RESOURCE_KIND } from "./token.ts";
+import { receiveToken, TOKEN_SINK_FLAG } from "./token-output.ts";
 
 export const aclBootstrapCommand: Command = {
   usage: "acl bootstrap [options] [FILE]",
   help: "Creates the initial management token, which has unrestricted access. It can be run only once.\nFILE, or - for standard input, contains the UUID to use as the token's secret.\n\n    $ kvorum acl bootstrap",
   api: ACL_API_FLAGS,
-  flags: OUTPUT_FLAGS,
+  flags: [...OUTPUT_FLAGS, TOKEN_SINK_FLAG],
   run: runWithClient("Failed ACL bootstrapping", async (client, flags, terminal) => {
     const [file] = flags.rest;
     const secret =
@@ -23,7 +21,8 @@ export const aclBootstrapCommand: Command = {
         : await readSecretArgument(file === "-" ? file : `@${file}`, terminal);
     if (secret === "") return failCommand(terminal, "The bootstrap secret is empty");
     const request = secret === undefined ? {} : { body: writeJson({ BootstrapSecret: secret }) };
-    const token = await client.json("PUT", "/v1/acl/bootstrap", request);
+    const send = () => client.json("PUT", "/v1/acl/bootstrap", request);
+    const token = await receiveToken(send, { flags, terminal }, secret ? "known" : "new");
     return printAclResource(token, TOKEN_RESOURCE_KIND.layout, { flags, terminal });
   }),
 };
@@ -145,14 +144,13 @@ export const loginCommand: Command = {
         await readTextArgument(`@${flags.string("bearer-token-file")}`, terminal)
       ).trim();
       const meta = Object.fromEntries(flags.pairs("meta"));
-      const token = await client.json("POST", "/v1/acl/login", {
-        body: writeJson({ AuthMethod: flags.string("method"), BearerToken: bearer, Meta: meta }),
+      const body = writeJson({
+        AuthMethod: flags.string("method"),
+        BearerToken: bearer,
+        Meta: meta,
       });
-      const sink = flags.string("token-sink-file");
-      const secret = isJsonObject(token) ? String(token["SecretID"]) : "";
-      await writeOutputFile(sink, (file) => pipeline([secret], file)).catch((error: unknown) => {
-        throw toFileError(error, "write", sink);
-      });
+      const send = () => client.json("POST", "/v1/acl/login", { body });
+      await receiveToken(send, { flags, terminal }, "new");
       return 0;
     });
   },

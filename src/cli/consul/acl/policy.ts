@@ -37,13 +37,15 @@ const POLICY: AclResourceKind = {
   },
 };
 
+export const LITERAL_NAMES_FLAG: FlagSpec = {
+  name: "literal-names",
+  kind: "bool",
+  help: "Accepts rules for names that really contain *, or that begin or end with a slash.",
+};
+
 const POLICY_FLAGS: readonly FlagSpec[] = [
   { name: "description", kind: "string", help: "Description of the policy." },
-  {
-    name: "literal-names",
-    kind: "bool",
-    help: "Accepts rules for names that really contain *, or that begin or end with a slash.",
-  },
+  LITERAL_NAMES_FLAG,
   {
     name: "rules",
     kind: "string",
@@ -103,13 +105,18 @@ function validateRuleFlags(flags: FlagSet): string | undefined {
   return isUnused ? "The option -literal-names needs -rules" : undefined;
 }
 
-/** Reads `-rules`. Rejects with `BadRequestError` if a rule cannot match what it appears to. */
 async function readRules(flags: FlagSet, terminal: Terminal): Promise<string> {
   const rules = await readTextArgument(flags.string("rules"), terminal);
+  rejectRuleMistakes(rules, flags.bool("literal-names"));
+  return rules;
+}
+
+/** Throws `BadRequestError` if a rule cannot match what it appears to. */
+export function rejectRuleMistakes(rules: string, allowsLiteralNames: boolean): void {
   const mistakes = runAllSteps(findRuleMistakes(rules)).filter(
-    ({ kind }) => kind === "keyword" || !flags.bool("literal-names"),
+    ({ kind }) => kind === "keyword" || !allowsLiteralNames,
   );
-  if (mistakes.length === 0) return rules;
+  if (mistakes.length === 0) return;
   const advice = mistakes.some(({ kind }) => kind === "name")
     ? "\nIf the names are meant exactly as written, add -literal-names"
     : "";

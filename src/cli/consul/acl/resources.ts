@@ -5,6 +5,7 @@ import {
   asJsonObjects,
   isJsonObject,
   type JsonObject,
+  type JsonValue,
   writeJson,
 } from "../../../lib/util/json.ts";
 import { ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
@@ -56,7 +57,7 @@ export const createNameFlag = (kind: AclResourceKind): FlagSpec => ({
 });
 
 /** Returns the flags that select one resource. */
-function createSelectorFlags(kind: AclResourceKind): readonly FlagSpec[] {
+export function createSelectorFlags(kind: AclResourceKind): readonly FlagSpec[] {
   if (kind.key === "Name") return [createNameFlag(kind)];
   const help = `${kind.key} of the ${kind.name}, or a unique prefix of it.`;
   const id: FlagSpec = { name: "id", kind: "string", help };
@@ -77,7 +78,7 @@ const BUILT_IN: Readonly<Record<string, string>> = {
  * Resolves `-id` or `-name` to a resource key. Rejects with Consul's error message unless exactly
  * one resource matches.
  */
-async function resolveAclResourceKey(
+export async function resolveAclResourceKey(
   client: Client,
   kind: AclResourceKind,
   flags: FlagSet,
@@ -193,9 +194,19 @@ interface AclWriteCommand extends Required<Pick<Command, "usage" | "help" | "fla
   validate(flags: FlagSet): string | undefined;
   /** Builds the request. `kept` has the stored fields that apply unless a flag replaces them. */
   buildBody(flags: FlagSet, kept: JsonObject, terminal: Terminal): JsonObject | Promise<JsonObject>;
+  /** Wraps the request, and returns the fields to print. */
+  readonly receive?: (
+    send: () => Promise<JsonValue>,
+    context: CommandContext,
+  ) => Promise<JsonValue>;
 }
 
-export function createAclCreateCommand(kind: AclResourceKind, spec: AclWriteCommand): Command {
+const sendUnchanged: NonNullable<AclWriteCommand["receive"]> = (send) => send();
+
+export function createAclCreateCommand(
+  kind: AclResourceKind,
+  { receive = sendUnchanged, ...spec }: AclWriteCommand,
+): Command {
   return {
     ...spec,
     api: ACL_API_FLAGS,
@@ -206,17 +217,17 @@ export function createAclCreateCommand(kind: AclResourceKind, spec: AclWriteComm
       const context = { flags, terminal, errorPrefix: `Failed to create new ${kind.name}` };
       return withApiClient(context, async (client) => {
         const body = writeJson(await spec.buildBody(flags, {}, terminal));
-        const row = await client.json("PUT", kind.itemPath, { body });
+        const row = await receive(() => client.json("PUT", kind.itemPath, { body }), context);
         return printAclResource(row, kind.layout, context);
       });
     },
   };
 }
 
-/** Builds a command that replaces a resource, or that calls an `action` below its path. */
+/** Builds a command that replaces a resource. */
 export function createAclUpdateCommand(
   kind: AclResourceKind,
-  { action = "", ...spec }: AclWriteCommand & { readonly action?: string },
+  { receive = sendUnchanged, ...spec }: AclWriteCommand,
 ): Command {
   return {
     ...spec,
@@ -226,14 +237,15 @@ export function createAclUpdateCommand(
       const error = spec.validate(flags);
       if (error !== undefined) return failCommand(terminal, error);
       const { path } = await findResource(client, kind, flags);
-      const stored = action === "" ? asJsonObject(await client.json("GET", path)) : {};
+      const stored = asJsonObject(await client.json("GET", path));
       const kept = flags.bool("no-merge") ? { Name: stored["Name"], Type: stored["Type"] } : stored;
       const write = async () => {
         const body = writeJson(await spec.buildBody(flags, kept, terminal));
-        return client.json("PUT", path + action, { body });
+        return client.json("PUT", path, { body });
       };
-      const verb = action === "" ? "update" : action.slice(1);
-      const row = await write().catch(failAs(`Failed to ${verb} ${kind.name}`));
+      const row = await receive(write, { flags, terminal }).catch(
+        failAs(`Failed to update ${kind.name}`),
+      );
       return printAclResource(row, kind.layout, { flags, terminal });
     }),
   };
@@ -257,7 +269,7 @@ export function findConflictingFlags(flags: FlagSet, names: readonly string[]): 
   return second && `Specify only one of -${first} and -${second}`;
 }
 
-async function findResource(
+export async function findResource(
   client: Client,
   kind: AclResourceKind,
   flags: FlagSet,

@@ -31,6 +31,7 @@ import {
   createAclUpdateCommand,
   requireFlag,
 } from "./resources.ts";
+import { receiveToken, TOKEN_SINK_FLAG } from "./token-output.ts";
 
 /** Formats a timestamp as Go does, such as `2026-12-21 05:09:09.922077038 +0000 UTC`. */
 function formatGoTimestamp(text: string): string {
@@ -99,7 +100,7 @@ export const tokenCreateCommand = createAclCreateCommand(TOKEN_RESOURCE_KIND, {
   usage: "acl token create [options]",
   help: `Creates a token.
 
-    $ kvorum acl token create -description "for web" -policy-name web
+    $ kvorum acl token create -description "for web" -policy-name web -token-sink-file web.token
     $ kvorum acl token create -service-identity web -expires-ttl 2h`,
   flags: [
     ...TOKEN_FLAGS,
@@ -120,11 +121,14 @@ export const tokenCreateCommand = createAclCreateCommand(TOKEN_RESOURCE_KIND, {
       value: "duration",
       help: "Lifetime of the token, at least 1m. By default, the token does not expire.",
     },
+    TOKEN_SINK_FLAG,
   ],
   validate: (flags) =>
     hasGrantFlags(flags)
       ? validateGrantFlags(flags, TOKEN_LISTS)
       : "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once",
+  receive: (send, context) =>
+    receiveToken(send, context, context.flags.has("secret") ? "known" : "new"),
   async buildBody(flags, _kept, terminal) {
     const ids = {
       accessor: flags.string("accessor"),
@@ -188,6 +192,7 @@ export const tokenUpdateCommand = createAclUpdateCommand(TOKEN_RESOURCE_KIND, {
     },
   ],
   validate: (flags) => requireFlag("id", "update a token")(flags) ?? validateUpdate(flags),
+  receive: (send, context) => receiveToken(send, context, "known"),
   buildBody(flags, kept) {
     if (toDisplayText(kept["Rules"]) !== "" && !flags.bool("upgrade-legacy"))
       throw new BadRequestError(
@@ -199,19 +204,4 @@ export const tokenUpdateCommand = createAclUpdateCommand(TOKEN_RESOURCE_KIND, {
       ...buildAclGrants(flags, kept, (list) => isListReplaced(flags, list)),
     };
   },
-});
-
-export const tokenCloneCommand = createAclUpdateCommand(TOKEN_RESOURCE_KIND, {
-  usage: "acl token clone -id ID [options]",
-  help: "Creates a token with the same permissions as an existing token.",
-  flags: [
-    {
-      name: "description",
-      kind: "string",
-      help: "Description of the new token. Defaults to that of the original.",
-    },
-  ],
-  action: "/clone",
-  validate: requireFlag("id", "clone a token"),
-  buildBody: (flags) => ({ Description: flags.string("description") }),
 });

@@ -20,6 +20,15 @@ export function validateAclPermissions(
   isLocal: boolean,
 ): AclPermissions {
   const policies = resolveAclLinks(state, "aclPolicies", input.policies);
+  return { policies, ...checkIdentities(input, owner, isLocal) };
+}
+
+/** Validates and deduplicates the grants that refer to no stored row. */
+export function checkIdentities(
+  input: Omit<AclPermissionsInput, "policies">,
+  owner: "token" | "role",
+  isLocal: boolean,
+): Omit<AclPermissions, "policies"> {
   for (const { serviceName, datacenters } of input.serviceIdentities) {
     if (serviceName === "")
       rejectAclRequest(`Service identity is missing the service name field on this ${owner}`);
@@ -44,7 +53,6 @@ export function validateAclPermissions(
       );
   }
   return {
-    policies,
     serviceIdentities: uniqueBy(
       input.serviceIdentities,
       ({ serviceName, datacenters }) => `${serviceName} ${datacenters.join()}`,

@@ -9,6 +9,7 @@ import {
   type WriteOrigin,
 } from "../../../model/index.ts";
 import { interpolateVariables } from "../../access/interpolate.ts";
+import type { AuthMethodService, AuthMethodSettings } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
 import { generateUuid } from "../../uuid.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
@@ -97,10 +98,7 @@ export async function writeBindingRule(
   const method =
     acl.get("aclAuthMethods", authMethod).value ??
     rejectAclRequest(`cannot find auth method with name ${JSON.stringify(authMethod)}`);
-  context.logins.checkSelector(method, input.selector);
-  const bindType = parseBindType(input.bindType);
-  if (input.bindName === "") rejectAclRequest("Invalid Binding Rule: no BindName is set");
-  checkBindTarget(input, context.logins.variables(method));
+  const bindType = checkBindingRule(input, method, context.logins);
   const put = {
     ...input,
     authMethod,
@@ -114,11 +112,26 @@ export async function writeBindingRule(
   });
 }
 
+type Binding = Pick<BindingRuleInput, "selector" | "bindType" | "bindName" | "bindVariable">;
+
+/** Validates a binding rule against its auth method, and returns its type. */
+export function checkBindingRule(
+  input: Binding,
+  method: AuthMethodSettings,
+  logins: AuthMethodService,
+): AclBindingRuleRow["bindType"] {
+  logins.checkSelector(method, input.selector);
+  const bindType = parseBindType(input.bindType);
+  if (input.bindName === "") rejectAclRequest("Invalid Binding Rule: no BindName is set");
+  checkBindTarget(input, logins.variables(method));
+  return bindType;
+}
+
 /**
  * Validates a binding rule's `BindName` and `BindVars` by interpolating sample values into them.
  */
 function checkBindTarget(
-  { bindType, bindName, bindVariable = "" }: BindingRuleInput,
+  { bindType, bindName, bindVariable = "" }: Binding,
   samples: Readonly<Record<string, string>>,
 ): void {
   const target = interpolateVariables(bindName, samples);

@@ -37,7 +37,7 @@ export async function writePolicy(
   caller: string,
 ): Promise<AclQueryResult> {
   const { acl } = context.state;
-  validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
+  validateAndFindExisting(context, "aclPolicies", policy);
   const builtIn = BUILT_IN_POLICIES.get(policy.id);
   if (builtIn !== undefined) {
     if (policy.datacenters.length > 0)
@@ -48,11 +48,10 @@ export async function writePolicy(
       rejectAclRequest(
         `Changing the Rules for the builtin ${builtIn.name} policy is not permitted`,
       );
-  } else if (policy.name.startsWith(RESERVED_PREFIX))
-    rejectAclRequest(`Invalid Policy: names that start with "${RESERVED_PREFIX}" are reserved`);
+  } else checkUnreservedName(policy.name);
   await validateRules(context.platform.clock, caller, policy.rules);
   // Another write may have changed the policy or taken its name in the meantime.
-  const found = validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
+  const found = validateAndFindExisting(context, "aclPolicies", policy);
   const id = found?.id ?? generateUuid(context.platform.random);
   return writeAclRow(context, origin, {
     table: "aclPolicies",
@@ -66,7 +65,7 @@ export async function writeRole(
   origin: WriteOrigin,
   role: AclRoleInput,
 ): Promise<AclQueryResult> {
-  const found = validateAndFindExisting(context, "aclRoles", role, ROLE_NAME);
+  const found = validateAndFindExisting(context, "aclRoles", role);
   const grants = validateAclPermissions(context.state, role, "role", false);
   const put = {
     id: found?.id ?? generateUuid(context.platform.random),
@@ -143,6 +142,22 @@ function listUnlinkChanges(
   return [...tokens, ...roles];
 }
 
+/** Throws an error with code `internal` with Consul's message if a name is invalid. */
+export function checkAclName(table: "aclPolicies" | "aclRoles", name: string): void {
+  const [kind, valid] = table === "aclPolicies" ? ["Policy", POLICY_NAME] : ["Role", ROLE_NAME];
+  if (name === "") rejectAclRequest(`Invalid ${kind}: no Name is set`);
+  if (!valid.test(name))
+    rejectAclRequest(
+      `Invalid ${kind}: invalid Name. Only alphanumeric characters, '-' and '_' are allowed`,
+    );
+}
+
+/** Throws like `checkAclName` if only a built-in policy may have the name. */
+export function checkUnreservedName(name: string): void {
+  if (name.startsWith(RESERVED_PREFIX))
+    rejectAclRequest(`Invalid Policy: names that start with "${RESERVED_PREFIX}" are reserved`);
+}
+
 /**
  * Validates the name and ID of a policy or role. Returns the existing row for an update, or
  * `undefined` for a creation.
@@ -151,14 +166,9 @@ function validateAndFindExisting(
   { state }: ServerContext,
   table: "aclPolicies" | "aclRoles",
   { id, name }: { readonly id: string; readonly name: string },
-  valid: RegExp,
 ): { readonly id: string; readonly modifyIndex: number } | undefined {
   const kind = table === "aclPolicies" ? "Policy" : "Role";
-  if (name === "") rejectAclRequest(`Invalid ${kind}: no Name is set`);
-  if (!valid.test(name))
-    rejectAclRequest(
-      `Invalid ${kind}: invalid Name. Only alphanumeric characters, '-' and '_' are allowed`,
-    );
+  checkAclName(table, name);
   const holder = state.acl.getByName(table, name).value;
   if (id === "") {
     if (holder !== undefined)

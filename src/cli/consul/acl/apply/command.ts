@@ -1,0 +1,170 @@
+import { type Client, StatusError } from "../../../../api/client/index.ts";
+import { deepEqual } from "../../../../lib/util/deep-equal.ts";
+import { asJsonObjects, writeJson } from "../../../../lib/util/json.ts";
+import type { Command, Terminal } from "../../../command.ts";
+import { failCommand, reportCommandError, runWithClient } from "../../../command-helpers.ts";
+import { escapeToSingleLine } from "../../../escape.ts";
+import { printDifference } from "../../../keys/difference.ts";
+import { confirmPlan, EXIT_DIFFERENT, isReadOnlyRun } from "../../../plan.ts";
+import { LITERAL_NAMES_FLAG } from "../policy.ts";
+import { ACL_API_FLAGS } from "../resources.ts";
+import { type AclDefinition, formatDefinition, getLabel, toRequestBody } from "./definitions.ts";
+import { orderChanges, readCaller } from "./lock-out.ts";
+import { type AclChange, type AclPlan, planAclChanges } from "./plan.ts";
+import { readAclFiles } from "./read-files.ts";
+import { readStoredObjects } from "./read-stored.ts";
+import { validateAclFiles } from "./validate.ts";
+
+const QUESTION = { command: "apply", question: "Apply these changes?", done: "Applied" };
+const MAX_LISTED_LABELS = 10;
+
+export const aclApplyCommand: Command = {
+  usage: "acl apply [options] DIRECTORY",
+  help: `Makes the policies, roles and binding rules match the files below a directory. NAME.hcl has the rules of one policy, and a YAML or JSON file has the sections policies, roles and binding-rules. Validates all files, shows the difference, and asks first. Refuses changes that would take acl:write from its own token. After an interruption, run it again:
+
+    $ kvorum acl apply acl/
+    $ kvorum acl apply -check -prune acl/`,
+  api: ACL_API_FLAGS,
+  flags: [
+    { name: "check", kind: "bool", help: "Like -dry-run, but exits with 2 if anything differs." },
+    { name: "dry-run", kind: "bool", help: "Prints the difference and changes nothing." },
+    {
+      name: "force",
+      kind: "bool",
+      help: "Lets -prune delete policies and roles that tokens have.",
+    },
+    LITERAL_NAMES_FLAG,
+    {
+      name: "prune",
+      kind: "bool",
+      help: "Also deletes the policies, roles and binding rules that no file defines.",
+    },
+    { name: "yes", kind: "bool", help: "Applies without asking." },
+  ],
+  run: runWithClient("Error", async (client, flags, terminal) => {
+    const [directory = ""] = flags.rest;
+    const declared = await readAclFiles(directory, (path) =>
+      terminal.error(
+        `Warning: ${escapeToSingleLine(path)} is not HCL, YAML or JSON, and is ignored`,
+      ),
+    );
+    const stored = await readStoredObjects(client);
+    const plan = planAclChanges(declared, stored, flags.bool("prune"));
+    await validateAclFiles(client, declared, { plan, stored }, flags.bool("literal-names"));
+    showPlan(plan, terminal);
+    if (plan.changes.length === 0) return 0;
+
+    const caller = await readCaller(client);
+    const { ordered, lockingOut } = orderChanges(plan, stored, caller);
+    const refusals = [
+      ...describeLockOut(lockingOut),
+      ...(flags.bool("force") ? [] : await describeUsedObjects(client, plan)),
+    ];
+    for (const refusal of refusals) terminal.error(escapeToSingleLine(refusal));
+    if (isReadOnlyRun(flags)) return flags.bool("check") ? EXIT_DIFFERENT : 0;
+    if (!caller.canWrite)
+      return failCommand(terminal, "Nothing was applied: the token lacks acl:write");
+    if (refusals.length > 0) return failCommand(terminal, "Nothing was applied");
+
+    if (!(await confirmPlan(QUESTION, { flags, terminal }))) return 1;
+    // The question may have waited for long, and a conflict later on would leave a part applied.
+    if (!flags.bool("yes") && !deepEqual(await readStoredObjects(client), stored)) {
+      terminal.error(
+        "Nothing was applied, because the ACLs changed after the difference was shown",
+      );
+      return EXIT_DIFFERENT;
+    }
+    return writeChanges(client, ordered, terminal);
+  }),
+};
+
+function showPlan({ changes, kept }: AclPlan, terminal: Terminal): void {
+  const toEntry = (definition: AclDefinition) => ({
+    value: Buffer.from(`${formatDefinition(definition)}\n`),
+  });
+  const shown = changes.map(({ action, definition, stored }) => ({
+    action,
+    key: getLabel(definition),
+    entry: toEntry(definition),
+    current: stored && toEntry(stored.definition),
+  }));
+  const options = { showsAll: true, hidesValues: false, showsPaths: false, isOneLine: false };
+  printDifference(shown, { ...options, showsLines: true, conflictReason: "" }, terminal);
+  if (kept.length > 0)
+    terminal.error(
+      escapeToSingleLine(
+        `Warning: no file defines ${formatLabels(kept)}. To delete such objects, add -prune`,
+      ),
+    );
+}
+
+function formatLabels(objects: readonly { readonly definition: AclDefinition }[]): string {
+  const labels = objects.slice(0, MAX_LISTED_LABELS).map(({ definition }) => getLabel(definition));
+  const omitted = objects.length - labels.length;
+  return labels.join(", ") + (omitted > 0 ? ` and ${omitted} more` : "");
+}
+
+function describeLockOut(changes: readonly AclChange[]): readonly string[] {
+  if (changes.length === 0) return [];
+  return [
+    `Cannot change ${formatLabels(changes)}, because you would lose acl:write. If you mean to, apply with another token`,
+  ];
+}
+
+/**
+ * Describes each deletion that would change a token. Creating the object again would not undo that,
+ * because a token refers to it by its ID.
+ */
+async function describeUsedObjects(
+  client: Client,
+  { changes }: AclPlan,
+): Promise<readonly string[]> {
+  const lines: string[] = [];
+  for (const { action, definition, stored } of changes) {
+    if (action !== "delete" || definition.kind === "binding-rule") continue;
+    const query = { [definition.kind]: stored.id };
+    const { length } = asJsonObjects(await client.json("GET", "/v1/acl/tokens", { query }));
+    if (length === 0) continue;
+    const users = length === 1 ? "1 token has" : `${length} tokens have`;
+    lines.push(
+      `Cannot delete ${getLabel(definition)}, because ${users} it. To delete it anyway, add -force`,
+    );
+  }
+  return lines;
+}
+
+async function writeChanges(
+  client: Client,
+  changes: readonly AclChange[],
+  terminal: Terminal,
+): Promise<number> {
+  for (const [count, change] of changes.entries()) {
+    try {
+      await writeChange(client, change);
+    } catch (error) {
+      const label = escapeToSingleLine(getLabel(change.definition));
+      const progress = `The apply stopped after ${count} of ${changes.length} changes. Run it again to finish`;
+      reportCommandError(
+        error,
+        `Error! ${progress}. Failed to ${change.action} ${label}`,
+        terminal,
+      );
+      return error instanceof StatusError && error.status === 409 ? EXIT_DIFFERENT : 1;
+    }
+  }
+  terminal.print(
+    `Success! Applied ${changes.length} ${changes.length === 1 ? "change" : "changes"}`,
+  );
+  return 0;
+}
+
+/** Writes one object, unless another client has changed it since it was read. */
+async function writeChange(
+  client: Client,
+  { action, definition, stored }: AclChange,
+): Promise<void> {
+  const path = `/v1/acl/${definition.kind}${stored ? `/${encodeURIComponent(stored.id)}` : ""}`;
+  const query = stored ? { cas: stored.modifyIndex } : {};
+  if (action === "delete") await client.ask("DELETE", path, { query });
+  else await client.ask("PUT", path, { query, body: writeJson(toRequestBody(definition)) });
+}

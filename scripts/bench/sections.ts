@@ -12,6 +12,7 @@ import { benchRecovery } from "./recovery.ts";
 import { benchScheduling } from "./scheduling.ts";
 import { benchStart } from "./start.ts";
 import { benchStreams } from "./streams.ts";
+import { benchTemplate } from "./template.ts";
 import { benchWaiting } from "./waiting.ts";
 import { benchWatchStorm } from "./watch-storm.ts";
 
@@ -31,6 +32,7 @@ export const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<
   availability: benchAvailability,
   start: benchStart,
   recovery: benchRecovery,
+  template: benchTemplate,
   cutover: benchCutover,
   dns: benchDns,
   scheduling: benchScheduling,

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
+import { Timer } from "../lib/platform/dial/index.ts";
 import { toFileError } from "../lib/util/file-error.ts";
 import { selectShell, withNestedShellLevel } from "../lib/util/shell.ts";
 
@@ -7,6 +8,8 @@ import { selectShell, withNestedShellLevel } from "../lib/util/shell.ts";
 export const SIGNAL_EXIT_BASE = 128;
 const EXIT_NOT_EXECUTABLE = 126;
 const EXIT_NOT_FOUND = 127;
+/** How long captured output can still arrive after the child has exited. */
+const OUTPUT_GRACE_MS = 1_000;
 
 /** Describes a user command to run as a child process. */
 export interface ChildProcessOptions {
@@ -19,6 +22,8 @@ export interface ChildProcessOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The child's standard input: none, inherited from this process, or the specified bytes. */
   readonly input: "none" | "inherit" | Uint8Array;
+  /** Receives the child's standard output and standard error, which it otherwise inherits. */
+  readonly onOutput?: ((chunk: Buffer) => void) | undefined;
 }
 
 /** Success, or a failure with a Go-style error message. `exitCode` is what a shell would report. */
@@ -37,24 +42,26 @@ export interface ChildProcessHandle {
 }
 
 /**
- * Starts a child process that inherits standard output and standard error. The child gets its own
- * process group so that its descendants can be killed with it, unless it inherits standard input: a
- * terminal stops background process groups that read from it.
+ * Starts a child process. The child gets its own process group so that its descendants can be killed
+ * with it, unless it inherits standard input: a terminal stops background process groups that read
+ * from it.
  */
 export function startChildProcess({
   words,
   shell,
   env,
   input,
+  onOutput,
 }: ChildProcessOptions): ChildProcessHandle {
   const program = shell ? selectShell(env) : (words[0] ?? "");
   const args = shell ? ["-c", words.join(" ")] : words.slice(1);
   const stdin = input === "inherit" ? "inherit" : input === "none" ? "ignore" : "pipe";
+  const output = onOutput === undefined ? "inherit" : "pipe";
   let child: ChildProcess;
   try {
     child = spawn(program, args, {
       env: stdin === "pipe" ? withNestedShellLevel(env) : { ...env },
-      stdio: [stdin, "inherit", "inherit"],
+      stdio: [stdin, output, output],
       detached: input !== "inherit",
     });
   } catch (error) {
@@ -70,6 +77,7 @@ export function startChildProcess({
     child.stdin.on("error", () => {}); // The child is not required to read its input.
     child.stdin.end(input);
   }
+  if (onOutput !== undefined) captureOutput(child, onOutput);
   return {
     pid: child.pid,
     ended: waitForExit(child, program),
@@ -77,19 +85,30 @@ export function startChildProcess({
   };
 }
 
+function captureOutput(child: ChildProcess, onOutput: (chunk: Buffer) => void): void {
+  for (const stream of [child.stdout, child.stderr]) {
+    stream?.on("data", onOutput);
+    // A process that the child leaves behind would keep the pipe open.
+    child.on("exit", () => new Timer(OUTPUT_GRACE_MS, () => stream?.destroy()).unref());
+  }
+}
+
 function waitForExit(child: ChildProcess, program: string): Promise<ChildProcessResult> {
   return new Promise((resolve) => {
     child.on("error", (error) => resolve(describeStartFailure(error, program)));
-    child.on("exit", (code, signal) => {
-      if (code === 0) resolve({ kind: "done", exitCode: 0 });
-      else
-        resolve({
-          kind: "failed",
-          exitCode: code ?? SIGNAL_EXIT_BASE + (signal ? constants.signals[signal] : 0),
-          wasKilled: code === null,
-          reason: code === null ? `signal: ${describeSignal(signal)}` : `exit status ${code}`,
-        });
-    });
+    child.on(
+      child.stdout ? "close" : "exit",
+      (code: number | null, signal: NodeJS.Signals | null) => {
+        if (code === 0) resolve({ kind: "done", exitCode: 0 });
+        else
+          resolve({
+            kind: "failed",
+            exitCode: code ?? SIGNAL_EXIT_BASE + (signal ? constants.signals[signal] : 0),
+            wasKilled: code === null,
+            reason: code === null ? `signal: ${describeSignal(signal)}` : `exit status ${code}`,
+          });
+      },
+    );
   });
 }
 

@@ -390,6 +390,10 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
       async () => (await import("./status.ts")).statusCommand,
     ),
     swarm: swarmCommandGroup,
+    template: createLeafCommand(
+      "Keeps files current from templates, keys and services",
+      async () => (await import("./template/command.ts")).templateCommand,
+    ),
     tls,
     top: createLeafCommand(
       "Shows the resource usage of nodes, services and tasks",

@@ -4,7 +4,7 @@ import { COMMANDS, type CommandGroup } from "./commands.ts";
 import { formatCommandList } from "./usage.ts";
 
 const SECTIONS: Readonly<Record<string, readonly string[]>> = {
-  "Store keys and coordinate": ["kv", "env", "lock", "watch", "event", "exec"],
+  "Store keys and coordinate": ["kv", "env", "template", "lock", "watch", "event", "exec"],
   "Discover services": ["services", "catalog", "maint", "rtt"],
   "Run a cluster": [
     "members",

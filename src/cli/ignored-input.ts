@@ -14,7 +14,7 @@ const READ_VERBS = new Set([
 /** The other commands that change nothing in a cluster. An agent's options override each other. */
 const OTHER_READ_COMMANDS = new Set([
   ...["agent", "debug", "events", "info", "keygen", "members", "monitor", "rtt", "validate"],
-  ...["env", "kv layers"],
+  ...["env", "kv layers", "template"],
   ...["version", "why", "acl can", "acl translate-rules", "backup verify", "migrate check"],
   ...["catalog datacenters", "catalog nodes", "catalog services"],
   ...["compose config", "compose images", "compose port", "stack config", "stack services"],

@@ -1,8 +1,9 @@
 // Reads what the user passes to a command: files, standard input and literal arguments. Every
 // function rejects with `FileError`.
-import { existsSync } from "node:fs";
+import { createReadStream, existsSync } from "node:fs";
 import { open, readdir, readFile, realpath, stat } from "node:fs/promises";
 import { join, sep } from "node:path";
+import { collectBytes } from "../lib/util/byte-collector.ts";
 import { decodeText } from "../lib/util/encoding/text-file.ts";
 import { FileError, toFileError } from "../lib/util/file-error.ts";
 import type { Terminal } from "./command.ts";
@@ -13,6 +14,17 @@ export async function readFileBytes(path: string): Promise<Buffer> {
     return await readFile(path);
   } catch (error) {
     throw toFileError(error, "open", path);
+  }
+}
+
+/** Like `readFileBytes`, but stops reading as soon as the file exceeds a size. */
+export async function readFileUpTo(path: string, maxBytes: number): Promise<Buffer> {
+  const createLimitError = (): Error =>
+    new FileError(`${path} exceeds the limit of ${maxBytes} bytes`);
+  try {
+    return await collectBytes(createReadStream(path), maxBytes, createLimitError);
+  } catch (error) {
+    throw error instanceof FileError ? error : toFileError(error, "open", path);
   }
 }
 

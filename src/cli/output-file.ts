@@ -1,8 +1,26 @@
-import { mkdir, open, readdir, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { randomUUID } from "node:crypto";
+import type { Stats } from "node:fs";
+import {
+  chmod,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  readlink,
+  realpath,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from "node:fs/promises";
+import { basename, dirname, join, resolve } from "node:path";
 import type { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { getSystemErrorCode } from "../lib/util/errors.ts";
 import { FileError, toFileError } from "../lib/util/file-error.ts";
+
+const PRIVATE_MODE = 0o600;
+const PERMISSION_BITS = 0o7777;
 
 /**
  * Replaces a file only once `write` has succeeded. Writes directly to a device or a pipe, and
@@ -65,4 +83,83 @@ export async function removeStateFolder(path: string): Promise<void> {
   } catch (error) {
     throw toFileError(error, "remove", path);
   }
+}
+
+/** A complete file beside its destination. Disposal removes it unless it has been swapped in. */
+export interface StagedFile extends AsyncDisposable {
+  readonly path: string;
+  swap(): Promise<void>;
+}
+
+/**
+ * Writes the next version of a file, with the owner and, unless `mode` is set, the mode of the
+ * current one. Returns `undefined` if the file already has that content. Rejects with `FileError`.
+ */
+export async function stageFile(
+  destination: string,
+  content: Buffer,
+  mode: number | undefined,
+): Promise<StagedFile | undefined> {
+  return withFileErrors(destination, async () => {
+    const target = await followLinks(destination);
+    const old = await stat(target).catch(ignoreMissing);
+    if (old?.isFile() === false) throw new FileError(`${destination} is not a regular file`);
+    const oldMode = old === undefined ? undefined : old.mode & PERMISSION_BITS;
+    if (old?.size === content.length && content.equals(await readFile(target))) {
+      if (mode !== undefined && mode !== oldMode) await chmod(target, mode);
+      return undefined;
+    }
+    await mkdir(dirname(target), { recursive: true });
+    // The dot hides it from patterns such as `conf.d/*`, and some checks need its extension.
+    const path = join(dirname(target), `.${randomUUID().slice(0, 8)}.${basename(target)}`);
+    const remove = (): Promise<void> => rm(path, { force: true });
+    try {
+      await writeCopy(path, content, mode ?? oldMode ?? PRIVATE_MODE, old);
+    } catch (error) {
+      await remove();
+      throw error;
+    }
+    const swap = (): Promise<void> => withFileErrors(destination, () => rename(path, target));
+    return { path, swap, [Symbol.asyncDispose]: remove };
+  });
+}
+
+/** Returns the file to replace. A link stays a link, even if its target does not exist yet. */
+async function followLinks(path: string): Promise<string> {
+  const existing = await realpath(path).catch(ignoreMissing);
+  if (existing !== undefined) return existing;
+  const target = await readlink(path).catch(ignoreMissing);
+  return target === undefined ? resolve(path) : followLinks(resolve(dirname(path), target));
+}
+
+async function writeCopy(
+  path: string,
+  content: Buffer,
+  mode: number,
+  old: Stats | undefined,
+): Promise<void> {
+  const file = await open(path, "wx", PRIVATE_MODE);
+  try {
+    await file.writeFile(content);
+    const own = await file.stat();
+    if (old !== undefined && (own.uid !== old.uid || own.gid !== old.gid))
+      await file.chown(old.uid, old.gid);
+    await file.chmod(mode);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+async function withFileErrors<T>(path: string, run: () => Promise<T>): Promise<T> {
+  try {
+    return await run();
+  } catch (error) {
+    throw error instanceof FileError ? error : toFileError(error, "write", path);
+  }
+}
+
+function ignoreMissing(error: unknown): undefined {
+  if (getSystemErrorCode(error) !== "ENOENT") throw error;
+  return undefined;
 }

@@ -30,6 +30,8 @@ interface BlockingQueryResult {
   readonly index: string;
   /** Whether the result is empty and ACLs are enabled, so that they may have hidden its rows. */
   readonly mayBeHidden: boolean;
+  /** Whether ACLs have removed rows. Only a caller with a token is told. */
+  readonly isFiltered: boolean;
   /** Set if the result is an empty list, and the response suggests that ACLs are the cause. */
   readonly warning: string | undefined;
 }
@@ -71,9 +73,8 @@ async function sendQuery(
   const hash =
     isJsonObject(body) && typeof body["ContentHash"] === "string" ? body["ContentHash"] : "";
   // An anonymous caller is not told of filtered rows, and a rule can deny under either default.
-  const hasAcls =
-    response.headers["x-consul-default-acl-policy"] !== undefined ||
-    response.headers["x-consul-results-filtered-by-acls"] === "true";
+  const isFiltered = response.headers["x-consul-results-filtered-by-acls"] === "true";
+  const hasAcls = isFiltered || response.headers["x-consul-default-acl-policy"] !== undefined;
   const mayBeHidden = hasAcls && isEmptyResult(body);
   // A denied read of a single key fails, so its absence needs no explanation.
   const isList = body !== null || subject !== undefined;
@@ -84,6 +85,7 @@ async function sendQuery(
   return {
     value: body,
     mayBeHidden,
+    isFiltered,
     warning,
     index: blocking === "hash" ? header || hash : /^\d+$/.test(header) ? header : "0",
   };

@@ -9,15 +9,18 @@ export class KeyFilter {
   readonly folders: ReadonlySet<string>;
   /** Together these contain the whole selection, and none of them contains another. */
   readonly prefixes: readonly string[];
+  /** The selected prefixes that do not end in a slash, which includes "". */
+  readonly #partialNames: readonly string[];
 
   constructor({ keys, folders }: KeySelection) {
     this.keys = new Set(keys.map(trimLeadingSlashes));
     this.folders = new Set(folders.map(trimLeadingSlashes));
     this.prefixes = choosePrefixes([...this.keys, ...this.folders]);
+    this.#partialNames = [...this.folders].filter((folder) => !folder.endsWith("/"));
   }
 
   includes(key: string): boolean {
-    if (this.keys.has(key) || this.folders.has("")) return true;
+    if (this.keys.has(key) || this.#partialNames.some((name) => key.startsWith(name))) return true;
     for (let slash = key.indexOf("/"); slash >= 0; slash = key.indexOf("/", slash + 1))
       if (this.keys.has(key.slice(0, slash)) || this.folders.has(key.slice(0, slash + 1)))
         return true;

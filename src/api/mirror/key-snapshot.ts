@@ -6,7 +6,7 @@ import type { KvPair } from "../client/index.ts";
 export interface KeySelection {
   /** Each key also selects the folder of the same name, as far as the token may read it. */
   readonly keys: readonly string[];
-  /** Prefixes that end in a slash, or "" for all keys. */
+  /** Prefixes, which usually end in a slash. "" selects all keys. */
   readonly folders: readonly string[];
 }
 

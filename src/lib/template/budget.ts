@@ -4,7 +4,7 @@ import { TemplateError } from "./errors.ts";
  * Maximum number of characters that a template function may produce. It is also the default limit
  * of a `TemplateBudget`.
  */
-const MAX_TEMPLATE_LENGTH = 16 * 1024 * 1024;
+export const MAX_TEMPLATE_LENGTH = 16 * 1024 * 1024;
 /** Largest width of a `printf` verb, as in Go. */
 export const MAX_FORMAT_WIDTH = 1_000_000;
 /**

@@ -1,4 +1,5 @@
 import { GO_UNESCAPES } from "../util/encoding/go-quote.ts";
+import { fromTemplateBytes, toTemplateBytes } from "./bytes.ts";
 import { formatTemplatePosition, TemplateError } from "./errors.ts";
 import {
   type TemplatePart,
@@ -6,8 +7,9 @@ import {
   type TemplateToken,
   tokenizeTemplate,
 } from "./tokens.ts";
+import { TemplateFloat } from "./values.ts";
 
-interface SourceSpan {
+export interface SourceSpan {
   /** Start offset in the template. Errors quote the text from here to `end`. */
   readonly at: number;
   readonly end: number;
@@ -18,10 +20,12 @@ interface SourceSpan {
   readonly errorAt: number;
 }
 
+type TemplateConstant = string | number | bigint | boolean | TemplateFloat | undefined;
+
 /** An expression that yields a value. `path` lists the fields to access on it, in order. */
 export type TemplateOperand = SourceSpan &
   (
-    | { readonly kind: "constant"; readonly value: string | number | boolean | undefined }
+    | { readonly kind: "constant"; readonly value: TemplateConstant }
     | { readonly kind: "dot"; readonly path: readonly string[] }
     | { readonly kind: "variable"; readonly name: string; readonly path: readonly string[] }
     | { readonly kind: "pipe"; readonly pipe: TemplatePipeline; readonly path: readonly string[] }
@@ -38,7 +42,15 @@ export interface TemplatePipeline {
 export type TemplateNode =
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "print"; readonly pipe: TemplatePipeline }
+  | { readonly kind: "break" | "continue" }
+  | TemplateCall
   | TemplateBranch;
+/** Runs a named template, with the pipeline's result as its data. */
+export interface TemplateCall extends SourceSpan {
+  readonly kind: "template";
+  readonly name: string;
+  readonly pipe: TemplatePipeline;
+}
 export interface TemplateBranch {
   readonly kind: "if" | "with" | "range";
   readonly pipe: TemplatePipeline;
@@ -50,17 +62,18 @@ export interface Template {
   readonly name: string;
   readonly text: string;
   readonly nodes: readonly TemplateNode[];
+  /** The templates that `define` and `block` have named. */
+  readonly definitions: ReadonlyMap<string, readonly TemplateNode[]>;
+  /** Whether a field of nil is nil, as with Go's option `missingkey=zero`, and not an error. */
+  readonly allowsNilData?: boolean;
 }
 
 export const MAX_TEMPLATE_DEPTH = 100;
 
-/**
- * Parses a Go text/template with pipelines, variables, `if`, `with`, `range` and comments. Nested
- * templates are not supported. Throws `TemplateError`.
- */
+/** Parses a Go text/template. Throws `TemplateError`. */
 export function parseTemplate(name: string, text: string): Template {
   try {
-    return { name, text, nodes: parseTemplateNodes(text) };
+    return { name, text, ...parseTemplateTree(text) };
   } catch (error) {
     if (!(error instanceof TemplateSyntaxError)) throw error;
     const [where] = formatTemplatePosition(name, text, error.at).split(/:\d+$/);
@@ -72,11 +85,24 @@ export function parseTemplate(name: string, text: string): Template {
  * Parses a template into its syntax tree. Throws `TemplateSyntaxError`, whose message has no
  * location.
  */
-export function parseTemplateNodes(text: string): readonly TemplateNode[] {
-  const { nodes, stopped } = new TemplateParser(tokenizeTemplate(text), text.length).list(0);
+export function parseTemplateTree(text: string): Pick<Template, "nodes" | "definitions"> {
+  const parser = new TemplateParser(tokenizeTemplate(text), text.length);
+  const { nodes, stopped } = parser.list(0);
   if (stopped !== undefined)
     throw new TemplateSyntaxError(`unexpected {{${stopped.word}}}`, stopped.at);
-  return nodes;
+  return { nodes, definitions: parser.definitions };
+}
+
+/** Yields every operand of the nodes, including those in branches and parentheses. */
+export function* listOperands(nodes: readonly TemplateNode[]): Generator<TemplateOperand> {
+  for (const node of nodes) {
+    if (!("pipe" in node)) continue;
+    for (const operand of node.pipe.commands.flat()) {
+      yield operand;
+      if (operand.kind === "pipe") yield* listOperands([{ kind: "print", pipe: operand.pipe }]);
+    }
+    if ("otherwise" in node) yield* listOperands([...node.then, ...node.otherwise]);
+  }
 }
 
 interface Terminator {
@@ -87,9 +113,12 @@ interface Terminator {
 }
 
 class TemplateParser {
+  readonly definitions = new Map<string, readonly TemplateNode[]>();
   readonly #parts: readonly TemplatePart[];
   readonly #end: number;
   #next = 0;
+  /** The number of `range` bodies around the current node, within its own template. */
+  #loopDepth = 0;
 
   constructor(parts: readonly TemplatePart[], end: number) {
     this.#parts = parts;
@@ -116,10 +145,40 @@ class TemplateParser {
       const word = first?.kind === "name" ? first.text : "";
       if (word === "end" || word === "else")
         return { nodes, stopped: { word, at: part.at, rest: trimSpaces(rest) } };
+      const place = { at: part.at, depth };
       if (word === "if" || word === "with" || word === "range")
-        nodes.push(this.#branch(word, trimSpaces(rest), { at: part.at, depth }));
-      else nodes.push({ kind: "print", pipe: new PipelineParser(tokens, part.end - 2).parse() });
+        nodes.push(this.#branch(word, trimSpaces(rest), place));
+      else if (word === "define" || word === "block" || word === "template")
+        nodes.push(...this.#named(word, trimSpaces(rest), place));
+      else if (word === "break" || word === "continue") {
+        if (this.#loopDepth === 0)
+          throw new TemplateSyntaxError(`{{${word}}} outside {{range}}`, part.at);
+        nodes.push({ kind: word });
+      } else nodes.push({ kind: "print", pipe: new PipelineParser(tokens, part.end - 2).parse() });
     }
+  }
+
+  /** Parses the definition of a named template, a call of one, or a `block`, which is both. */
+  #named(
+    word: "define" | "block" | "template",
+    [label, ...tokens]: readonly TemplateToken[],
+    { at, depth }: { readonly at: number; readonly depth: number },
+  ): readonly TemplateCall[] {
+    if (label?.kind !== "text") throw new TemplateSyntaxError(`missing name in ${word} clause`, at);
+    const name = unquote(label.text);
+    if (word !== "template") {
+      const outerLoopDepth = this.#loopDepth;
+      this.#loopDepth = 0;
+      this.definitions.set(name, this.#listToEnd(depth + 1));
+      this.#loopDepth = outerLoopDepth;
+    }
+    if (word === "define") return [];
+    const pipe =
+      tokens.length === 0
+        ? { variables: [], declares: false, commands: [] }
+        : new PipelineParser(tokens, at).parse();
+    const end = label.at + label.text.length;
+    return [{ kind: "template", name, pipe, at: label.at, end, errorAt: label.at }];
   }
 
   #branch(
@@ -128,7 +187,9 @@ class TemplateParser {
     { at, depth }: { readonly at: number; readonly depth: number },
   ): TemplateNode {
     const pipe = new PipelineParser(tokens, at).parse();
+    if (kind === "range") this.#loopDepth++;
     const { nodes: then, stopped } = this.list(depth + 1);
+    if (kind === "range") this.#loopDepth--;
     if (stopped === undefined) throw new TemplateSyntaxError("unexpected EOF", this.#end);
     if (stopped.word === "end") return { kind, pipe, then, otherwise: [] };
     const [again, ...rest] = stopped.rest;
@@ -142,13 +203,17 @@ class TemplateParser {
         ],
       };
     }
-    const last = this.list(depth + 1);
+    return { kind, pipe, then, otherwise: this.#listToEnd(depth + 1) };
+  }
+
+  #listToEnd(depth: number): readonly TemplateNode[] {
+    const last = this.list(depth);
     if (last.stopped?.word !== "end")
       throw new TemplateSyntaxError(
         last.stopped === undefined ? "unexpected EOF" : "expected end; found {{else}}",
         this.#end,
       );
-    return { kind, pipe, then, otherwise: last.nodes };
+    return last.nodes;
   }
 }
 
@@ -227,22 +292,16 @@ class PipelineParser {
     const end = at + text.length;
     switch (token.kind) {
       case "text":
-        return {
-          kind: "constant",
-          value: text.startsWith("`") ? text.slice(1, -1) : unquote(text),
-          at,
-          end,
-          errorAt: at,
-        };
+        return { kind: "constant", value: unquote(text), at, end, errorAt: at };
       case "character":
         return { kind: "constant", value: unquote(text).codePointAt(0) ?? 0, at, end, errorAt: at };
       case "number":
-        return { kind: "constant", value: Number(text.replace(/_/g, "")), at, end, errorAt: at };
+        return { kind: "constant", value: parseNumber(token), at, end, errorAt: at };
       case "name":
         if (text === "true" || text === "false")
           return { kind: "constant", value: text === "true", at, end, errorAt: at };
         if (text === "nil") return { kind: "constant", value: undefined, at, end, errorAt: at };
-        return { kind: "function", name: text, at, end, errorAt: at };
+        return this.#function({ kind: "function", name: text, at, end, errorAt: at });
       case "dot":
         return { kind: "dot", path: [], at, end, errorAt: at };
       case "field":
@@ -260,6 +319,13 @@ class PipelineParser {
       default:
         throw new TemplateSyntaxError(`unexpected ${JSON.stringify(text)} in command`, at);
     }
+  }
+
+  /** Parses the fields after a function's name. `scratch.Get` means `(scratch).Get`. */
+  #function(call: TemplateOperand): TemplateOperand {
+    if (this.#tokens[this.#next]?.kind !== "field") return call;
+    const pipe = { variables: [], declares: false, commands: [[call]] };
+    return { kind: "pipe", pipe, ...this.#path(call.at, 0, call.end) };
   }
 
   #brackets({ at }: TemplateToken, depth: number): TemplateOperand {
@@ -295,18 +361,33 @@ class PipelineParser {
   }
 }
 
+function parseNumber({ text, at }: TemplateToken): TemplateConstant {
+  const digits = text.replace(/^[-+]|_/g, "");
+  const isNegative = text.startsWith("-");
+  if (!/^0x/i.test(digits) && /[.e]/i.test(digits))
+    return new TemplateFloat(isNegative ? -Number(digits) : Number(digits));
+  // A leading zero marks an octal number.
+  const literal = digits.replace(/^0(?=\d)/, "0o");
+  if (!(Number(literal) <= 2 ** 64))
+    throw new TemplateSyntaxError(`illegal number syntax: ${JSON.stringify(text)}`, at);
+  const value = isNegative ? -BigInt(literal) : BigInt(literal);
+  return Number.isSafeInteger(Number(value)) ? Number(value) : value;
+}
+
 /** Decodes a Go string or character literal. */
 function unquote(quoted: string): string {
-  return quoted
-    .slice(1, -1)
-    .replace(
-      /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|(.))/gs,
-      (_, x?: string, u?: string, U?: string, octal?: string, char = "") => {
-        const hex = x ?? u ?? U;
-        if (hex !== undefined) return String.fromCodePoint(Number.parseInt(hex, 16));
-        return octal === undefined
-          ? (GO_UNESCAPES[char] ?? char)
-          : String.fromCodePoint(Number.parseInt(octal, 8));
-      },
-    );
+  const body = quoted.slice(1, -1);
+  if (quoted.startsWith("`") || !body.includes("\\")) return body;
+  const text = body.replace(
+    /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|(.))/gs,
+    (_, x?: string, u?: string, U?: string, octal?: string, char = "") => {
+      const codePoint = u ?? U;
+      if (codePoint !== undefined) return String.fromCodePoint(Number.parseInt(codePoint, 16));
+      const byte = x ?? octal;
+      if (byte === undefined) return GO_UNESCAPES[char] ?? char;
+      return fromTemplateBytes(Buffer.of(Number.parseInt(byte, x === undefined ? 8 : 16)));
+    },
+  );
+  // Several escaped bytes can form one character.
+  return fromTemplateBytes(toTemplateBytes(text));
 }

@@ -38,7 +38,10 @@ const TOKEN_PATTERNS: readonly (readonly [TemplateToken["kind"], RegExp])[] = [
   ["space", /(?:[ \t\r\n](?!-\}\}))+/y],
   ["text", /"(?:\\.|[^"\\\n])*"|`[^`]*`/y],
   ["character", /'(?:\\.|[^'\\\n])+'/y],
-  ["number", /[+-]?(?:0[xX][0-9a-fA-F_]+|(?:\d[\d_]*)?\.?\d+(?:[eE][+-]?\d+)?)/y],
+  [
+    "number",
+    /[+-]?(?:0[xX][0-9a-fA-F_]+|0[oO][0-7_]+|0[bB][01_]+|(?:\d[\d_]*)?\.?\d+(?:[eE][+-]?\d+)?)/y,
+  ],
   ["field", /\.[\p{L}_][\p{L}\p{Nd}_]*/uy],
   ["dot", /\./y],
   ["variable", /\$[\p{L}\p{Nd}_]*/uy],
@@ -58,8 +61,8 @@ export function tokenizeTemplate(text: string): readonly TemplatePart[] {
     const open = text.indexOf("{{", at);
     const trimsBefore = open >= 0 && /^\{\{-[ \t\r\n]/.test(text.slice(open, open + 4));
     let plain = text.slice(at, open < 0 ? undefined : open);
-    if (trim) plain = plain.trimStart();
-    if (trimsBefore) plain = plain.trimEnd();
+    if (trim) plain = plain.replace(/^[ \t\r\n]+/, "");
+    if (trimsBefore) plain = plain.replace(/(?<![ \t\r\n])[ \t\r\n]+$/, "");
     if (plain !== "") parts.push({ kind: "text", text: plain });
     if (open < 0) return parts;
     const from = open + (trimsBefore ? 3 : 2);

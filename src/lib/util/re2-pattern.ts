@@ -1,8 +1,10 @@
 import { RE2JS, RE2JSException } from "re2js";
+import { getOwnEntry } from "./objects.ts";
 
 const CLASS = /\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]/y;
 const REPEAT = /\{(\d+)(?:,(\d*))?\}/y;
 
+const GROUP_REFERENCE = /\$(?:\$|\{(\w+)\}|(\w+))/g;
 const QUOTED_TEXT = /\\Q(.*?)(?:\\E|$)|\\./gs;
 const CLASS_MEMBER = /(\\x\{\w*\}|\\.|.)(?:-(\\x\{\w*\}|\\.|.))?/gsu;
 /** The last code point that has another case. */
@@ -136,6 +138,30 @@ export class Re2Pattern {
       { length: matcher.groupCount() + 1 },
       (_, group) => matcher.group(group) ?? undefined,
     );
+  }
+
+  /**
+   * Replaces each match, like Go's `ReplaceAllString`. The replacement can name a group as `$1` or
+   * `$name`, with or without braces, and `$$` is a dollar sign.
+   */
+  replaceAll(text: string, replacement: string): string {
+    const matcher = this.#pattern.matcher(text);
+    const numbersByName: Readonly<Record<string, number>> = this.#pattern.namedGroups();
+    const expand = (_: string, braced?: string, bare?: string): string => {
+      const name = braced ?? bare;
+      if (name === undefined) return "$";
+      const group = /^\d+$/.test(name) ? Number(name) : getOwnEntry(numbersByName, name);
+      return group !== undefined && group <= this.groupCount ? (matcher.group(group) ?? "") : "";
+    };
+    let result = "";
+    let lastEnd: number | undefined;
+    while (matcher.find()) {
+      // Go ignores an empty match right after another match.
+      if (matcher.end() === lastEnd) continue;
+      result += text.slice(lastEnd, matcher.start()) + replacement.replace(GROUP_REFERENCE, expand);
+      lastEnd = matcher.end();
+    }
+    return result + text.slice(lastEnd);
   }
 }
 

@@ -25,6 +25,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   exec: "true",
   "kv watch": "app/",
   lock: "job true",
+  template: "-dry -template=DIRECTORY/template",
   watch: "-type=key -key=app true",
 };
 /** This sends one request, and fails when its response ends. */
@@ -37,6 +38,7 @@ describe("a command with a token file [slow]", () => {
   before(() => {
     directory = createTempDirectory("token-file");
     file = join(directory, "token");
+    writeFileSync(join(directory, "template"), "{{ len nodes }}");
   });
   after(() => removeDirectory(directory));
 

@@ -1,12 +1,13 @@
 import {
   MAX_TEMPLATE_DEPTH,
-  parseTemplateNodes,
+  parseTemplateTree,
   type TemplateCommand,
   type TemplateNode,
   type TemplateOperand,
   type TemplatePipeline,
 } from "../../../lib/template/syntax.ts";
 import { TemplateSyntaxError } from "../../../lib/template/tokens.ts";
+import { TemplateFloat } from "../../../lib/template/values.ts";
 import { assertNever } from "../../../lib/util/assert.ts";
 import { ConfigError } from "../decode.ts";
 import type { NetInterface, NetworkInterfaceLister } from "../interfaces.ts";
@@ -23,7 +24,7 @@ export function expandAddressTemplate(text: string, interfaces: NetworkInterface
   if (!text.includes("{{")) return text.trim();
   const quoted = JSON.stringify(text);
   try {
-    const nodes = parseTemplateNodes(text);
+    const { nodes } = parseTemplateTree(text);
     checkNames(nodes);
     return new TemplateEvaluator(interfaces()).list(nodes).trim();
   } catch (error) {
@@ -74,9 +75,9 @@ function describeSyntaxError({ code, message }: TemplateSyntaxError): string {
  */
 function checkNames(nodes: readonly TemplateNode[]): void {
   for (const node of nodes) {
-    if (node.kind === "text") continue;
+    if (!("pipe" in node)) continue;
     checkPipe(node.pipe);
-    if (node.kind === "print") continue;
+    if (!("otherwise" in node)) continue;
     checkNames(node.then);
     checkNames(node.otherwise);
   }
@@ -91,11 +92,7 @@ function checkPipe(pipe: TemplatePipeline): void {
         `function ${JSON.stringify(operand.name)} not defined`,
         operand.at,
       );
-    if (
-      operand.kind === "constant" &&
-      typeof operand.value === "number" &&
-      !Number.isInteger(operand.value)
-    )
+    if (operand.kind === "constant" && operand.value instanceof TemplateFloat)
       throw new TemplateSyntaxError('unexpected "." in command', operand.at);
   }
 }
@@ -138,6 +135,10 @@ class TemplateEvaluator {
           ? this.list(node.otherwise)
           : value.map((one) => this.#within(one, node.then)).join("");
       }
+      case "template":
+      case "break":
+      case "continue":
+        throw new AddressTemplateError(`{{${node.kind}}} is not supported in an address`);
       default:
         return assertNever(node);
     }
@@ -186,7 +187,8 @@ class TemplateEvaluator {
       case "constant":
         if (operand.value === undefined)
           throw new TemplateSyntaxError('function "nil" not defined', operand.at);
-        return operand.value;
+        if (operand.value instanceof TemplateFloat) return operand.value.value;
+        return typeof operand.value === "bigint" ? Number(operand.value) : operand.value;
       case "pipe":
         return operand.path.reduce(readField, this.#pipe(operand.pipe));
       case "variable": {
@@ -217,6 +219,7 @@ function readField(value: SockaddrValue, name: string): SockaddrValue {
 function describeOperand(operand: TemplateOperand): string {
   switch (operand.kind) {
     case "constant":
+      if (typeof operand.value === "bigint") return String(operand.value);
       return JSON.stringify(operand.value) ?? "nil";
     case "pipe":
       return "(…)";

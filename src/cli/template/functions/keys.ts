@@ -1,0 +1,80 @@
+import type { KvPair } from "../../../api/client/index.ts";
+import { mergeLayers, parseLayers, selectLayerKeys } from "../../../api/mirror/index.ts";
+import { fromTemplateBytes } from "../../../lib/template/bytes.ts";
+import { TemplateFloat, type TemplateValue } from "../../../lib/template/values.ts";
+import type { Rendering } from "../inputs/rendering.ts";
+import { define, type FunctionTable, toText } from "./arguments.ts";
+import { toSmallestInteger } from "./numbers.ts";
+
+const KEY_QUERY = /^\/*([^@?]+)(?:@([\w.-]+))?$/;
+
+/** Creates the functions that read keys. Until their keys have loaded, they return placeholders. */
+export function createKeyFunctions(rendering: Rendering): FunctionTable {
+  const readValue = (query: string): string | undefined => {
+    if (query === "") return undefined;
+    const { name, datacenter } = parseKeyQuery(query);
+    const entry = rendering.readKeys({ keys: [name], folders: [] }, datacenter)?.get(name);
+    return entry && fromTemplateBytes(entry.value);
+  };
+  const defineList = (includes: (key: string) => boolean, { mayBeEmpty = true } = {}) =>
+    define([toText], (query) => {
+      if (query === "") return [];
+      const { name, datacenter } = parseKeyQuery(query);
+      const snapshot = rendering.readKeys({ keys: [], folders: [name] }, datacenter);
+      const pairs = (snapshot?.list(name) ?? []).map((entry) => toKeyPair(entry, name));
+      const listed = pairs.filter((pair) => includes(pair.Key));
+      if (listed.length === 0 && !mayBeEmpty) rendering.waitFor(`keys under "${query}"`);
+      return listed;
+    });
+  const isChild = (key: string): boolean => key !== "" && !key.includes("/");
+  const isDescendant = (key: string): boolean => key !== "" && !key.endsWith("/");
+  return {
+    key: define([toText], (query) => {
+      const value = readValue(query);
+      if (value === undefined && query !== "") rendering.waitFor(`the key "${query}"`);
+      return value ?? "";
+    }),
+    keyExists: define([toText], (query) => readValue(query) !== undefined),
+    keyOrDefault: define([toText, toText], (query, fallback) => readValue(query) || fallback),
+    ls: defineList(isChild),
+    safeLs: defineList(isChild, { mayBeEmpty: false }),
+    tree: defineList(isDescendant),
+    safeTree: defineList(isDescendant, { mayBeEmpty: false }),
+    layers(...names) {
+      const layers = parseLayers(names.map(toText));
+      const snapshot = rendering.readKeys(selectLayerKeys(layers), "");
+      return snapshot && fromSettings(mergeLayers(layers, snapshot).value);
+    },
+  };
+}
+
+function parseKeyQuery(query: string): { readonly name: string; readonly datacenter: string } {
+  const [, name, datacenter = ""] = KEY_QUERY.exec(query) ?? [];
+  if (name === undefined)
+    throw new Error("expected KEY or KEY@DATACENTER. Parameters after ? are not supported");
+  return { name: name === "/" ? "" : name, datacenter };
+}
+
+function toKeyPair(entry: KvPair, prefix: string) {
+  return {
+    Path: entry.key,
+    Key: entry.key.slice(prefix.length).replace(/^\/+/, ""),
+    Value: fromTemplateBytes(entry.value),
+    CreateIndex: entry.createIndex,
+    ModifyIndex: entry.modifyIndex,
+    LockIndex: entry.lockIndex,
+    Flags: toSmallestInteger(entry.flags),
+    Session: entry.session,
+  };
+}
+
+/** Converts merged settings. Unlike in `parseJSON`, integers stay, and a missing field is an error. */
+function fromSettings(value: unknown): TemplateValue {
+  if (Array.isArray(value)) return value.map(fromSettings);
+  if (Buffer.isBuffer(value)) return fromTemplateBytes(value);
+  if (typeof value === "number") return Number.isInteger(value) ? value : new TemplateFloat(value);
+  if (typeof value === "string" || typeof value === "boolean" || typeof value === "bigint")
+    return value;
+  if (typeof value !== "object" || value === null) return undefined;
+  return new Map(Object.entries(value).map(([name, member]) => [name, fromSettings(member)]));
+}

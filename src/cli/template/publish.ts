@@ -1,0 +1,86 @@
+import { basename, dirname, join } from "node:path";
+import type { Template } from "../../lib/template/syntax.ts";
+import { FileError } from "../../lib/util/file-error.ts";
+import { fileExists } from "../input.ts";
+import { removeStateFolder, type StagedFile, stageFile, writeStateFile } from "../output-file.ts";
+import { type HookContext, runCheck, runHook } from "./hooks.ts";
+import type { TemplateOptions, TemplateSpec } from "./options.ts";
+
+export interface RenderedFile {
+  readonly spec: TemplateSpec;
+  readonly template: Template;
+  readonly content: Buffer;
+}
+
+interface PublishContext extends HookContext {
+  readonly options: TemplateOptions;
+  readonly logInfo: (message: string) => void;
+}
+
+/**
+ * Replaces the files that have changed, but only once all of them have passed the check. Returns
+ * why it has failed, or `undefined`.
+ */
+export async function replaceFiles(
+  files: readonly RenderedFile[],
+  context: PublishContext,
+): Promise<string | undefined> {
+  const { check, mode } = context.options;
+  const changes = new Map<TemplateSpec, StagedFile>();
+  try {
+    for (const { spec, template, content } of files) {
+      const { destination } = spec;
+      const staged = await stageFile(destination, content, mode);
+      if (staged === undefined) continue;
+      changes.set(spec, staged);
+      const checked = { path: staged.path, destination, content, source: template.text };
+      const reason = check === undefined ? undefined : await runCheck(check, checked, context);
+      if (reason !== undefined) return `The check rejected the new ${destination}: ${reason}`;
+    }
+    for (const { destination, command } of changes.keys())
+      if (command !== undefined) await writeStateFile(getMarkPath(destination), []);
+    for (const [{ destination }, staged] of changes) {
+      await staged.swap();
+      context.logInfo(`Rendered ${destination}`);
+    }
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof FileError)) throw error;
+    return `Failed to replace a file: ${error.message}`;
+  } finally {
+    for (const staged of changes.values()) await staged[Symbol.asyncDispose]();
+  }
+}
+
+/**
+ * Runs the commands of the replaced files, each once even if files share it. Returns why the first
+ * one has failed, or `undefined`.
+ */
+export async function runPendingCommands(context: PublishContext): Promise<string | undefined> {
+  const pending = context.options.specs.filter(({ destination }) =>
+    fileExists(getMarkPath(destination)),
+  );
+  let failure: string | undefined;
+  for (const command of new Set(pending.flatMap((spec) => spec.command ?? []))) {
+    const files = pending.filter((spec) => spec.command === command).map((it) => it.destination);
+    let reason = await runHook(command, context);
+    try {
+      if (reason === undefined)
+        for (const file of files) await removeStateFolder(getMarkPath(file));
+    } catch (error) {
+      if (!(error instanceof FileError)) throw error;
+      reason = error.message;
+    }
+    if (reason !== undefined)
+      failure ??= `The command for ${files.join(" and ")} failed: ${reason}`;
+  }
+  return failure;
+}
+
+/**
+ * Names the file that exists until a destination's command has succeeded. Without it, a later run
+ * would find the content current, and never tell the program.
+ */
+function getMarkPath(destination: string): string {
+  return join(dirname(destination), `.${basename(destination)}.pending`);
+}

@@ -1,8 +1,7 @@
 import { type Logger, ProcessPauseTracker } from "../../lib/platform/index.ts";
 import { ConcurrencyLimiter } from "../../lib/util/async/concurrency-limiter.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { JsonValue } from "../../lib/util/json.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import {
   agentCheckFilterType,
@@ -17,18 +16,16 @@ import {
   type CheckDefinition,
   type CheckTiming,
   type CheckTransition,
-  decodeCheckDefinition,
-  decodeServiceDefinition,
   isMaintenanceCheck,
   type LocalCheck,
   type LocalService,
   type MaintenanceRequest,
   type ServiceDefinition,
-  toApiDefinition,
 } from "../../model/index.ts";
 import { AntiEntropy, type SyncState } from "./anti-entropy.ts";
 import { FirstRunPacer } from "./checks/first-run-pacer.ts";
 import type { CheckResult } from "./checks/types.ts";
+import { decodeDefinitions } from "./configured-definitions.ts";
 import { computeServiceContentHash } from "./content-hash.ts";
 import {
   CHECK_SLOT_TIMEOUT_MS,
@@ -156,10 +153,8 @@ export class LocalAgent implements AsyncDisposable {
    * and returns their errors.
    */
   async configure(raw: ServiceAndCheckDefinitions): Promise<readonly InvalidDefinitionInfo[]> {
-    const errors: InvalidDefinitionInfo[] = [];
-    const services = decodeAll(raw.services, "service", decodeServiceDefinition, errors);
-    const checks = decodeAll(raw.checks, "check", decodeCheckDefinition, errors);
-    errors.push(...(await this.#registrar.configure(services, checks)));
+    const { services, checks, errors: undecodable } = decodeDefinitions(raw);
+    const errors = [...undecodable, ...(await this.#registrar.configure(services, checks))];
     for (const error of errors)
       this.#logger.error("Ignoring a definition from the configuration", { error: error.message });
     return errors;
@@ -394,20 +389,4 @@ function withZeroIndexes<T extends object>(
   row: T,
 ): T & { readonly createIndex: number; readonly modifyIndex: number } {
   return { ...row, createIndex: 0, modifyIndex: 0 };
-}
-
-function decodeAll<T>(
-  inputs: readonly JsonValue[],
-  kind: "service" | "check",
-  decode: (value: JsonValue) => T,
-  errors: InvalidDefinitionInfo[],
-): readonly T[] {
-  return inputs.flatMap((each) => {
-    try {
-      return [decode(toApiDefinition(each, kind))];
-    } catch (error) {
-      errors.push({ message: getErrorMessage(error), isFatal: false });
-      return [];
-    }
-  });
 }

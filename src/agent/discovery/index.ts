@@ -3,6 +3,7 @@ export { LocalAgent } from "./agent.ts";
 export { checkGrpcHealth } from "./checks/grpc.ts";
 export { getCheckType } from "./checks/kind.ts";
 export { CheckThresholds } from "./checks/schedule.ts";
+export { checkConfiguredDefinitions } from "./configured-definitions.ts";
 export { CoordinateReporter } from "./coordinate-reporter.ts";
 export {
   type AgentService,

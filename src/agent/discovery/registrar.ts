@@ -12,7 +12,7 @@ import {
   resolveCheckIds,
   type ServiceDefinition,
 } from "../../model/index.ts";
-import { getCheckType, isCheckStatus, isScriptCheck } from "./checks/kind.ts";
+import { getCheckType, isScriptCheck } from "./checks/kind.ts";
 import type { CheckResult } from "./checks/types.ts";
 import type { MaintenanceManager, MaintenanceManagerDeps } from "./maintenance.ts";
 import { Rollbacks } from "./rollbacks.ts";
@@ -20,22 +20,17 @@ import type { RunningChecks } from "./running-checks.ts";
 import { toLocalService } from "./service-defaults.ts";
 import { ServiceOwners } from "./service-owners.ts";
 import {
-  assertValidCheck,
+  assertScriptsAllowed,
   type InvalidDefinitionInfo,
-  ScriptsDisabledError,
+  type RegistrationSource,
   toCheckDefinitionFailure,
   toServiceDefinitionFailure,
+  validateCheck,
   validateService,
   validateSidecar,
 } from "./service-validation.ts";
 import { buildSidecarDefinition, type SidecarPortRange } from "./sidecar.ts";
 import type { RestoredTtlCheckState, TtlCheckStateStore } from "./ttl-state-store.ts";
-
-/**
- * The origin of a registration. A registration from a configuration file is not persisted, and it
- * is removed when the configuration no longer defines it.
- */
-export type RegistrationSource = "config" | "remote";
 
 export interface ServiceRegistrarOptions extends MaintenanceManagerDeps {
   readonly clock: Clock;
@@ -46,13 +41,6 @@ export interface ServiceRegistrarOptions extends MaintenanceManagerDeps {
   /** Whether script checks are allowed, by source. */
   readonly programs: Readonly<Record<RegistrationSource, boolean>>;
 }
-
-const SCRIPTS_DISABLED_MESSAGES: Readonly<Record<RegistrationSource, string>> = {
-  config:
-    "Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true",
-  remote:
-    "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true",
-};
 
 interface Registration {
   readonly source: RegistrationSource;
@@ -94,8 +82,8 @@ export class ServiceRegistrar {
   ): Promise<void> {
     validateService(requested);
     const sidecar = this.#buildSidecar(requested);
-    for (const check of [...requested.checks, ...(sidecar?.checks ?? [])])
-      this.#assertScriptsAllowed(check, options.source);
+    const checks = [...requested.checks, ...(sidecar?.checks ?? [])];
+    assertScriptsAllowed(checks, options.source, this.#options.programs[options.source]);
     const before = [requested, sidecar ?? []].flat().map((each) => this.#captureService(each));
     this.#recordOwner(requested, options.owner);
     const connect = requested.connect && { native: requested.connect.native, sidecar: undefined };
@@ -209,11 +197,8 @@ export class ServiceRegistrar {
    * or `internal` with Consul's message.
    */
   async registerCheck(requested: CheckDefinition, source: RegistrationSource): Promise<void> {
-    if (requested.name === "") throw new BadRequestError("Missing check name");
-    if (requested.status !== "" && !isCheckStatus(requested.status))
-      throw new BadRequestError("Bad check status");
-    assertValidCheck(requested);
-    this.#assertScriptsAllowed(requested, source);
+    validateCheck(requested);
+    assertScriptsAllowed([requested], source, this.#options.programs[source]);
     const service = this.#options.local.service(requested.serviceId);
     if (requested.serviceId !== "" && service === undefined)
       throw new KvorumError(
@@ -563,10 +548,5 @@ export class ServiceRegistrar {
     this.#checks.delete(id);
     this.#options.reports.forget(id);
     await registrationFiles.deleteCheck(id);
-  }
-
-  #assertScriptsAllowed(check: CheckDefinition, source: RegistrationSource): void {
-    if (isScriptCheck(check) && !this.#options.programs[source])
-      throw new ScriptsDisabledError("internal", SCRIPTS_DISABLED_MESSAGES[source]);
   }
 }

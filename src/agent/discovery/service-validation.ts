@@ -8,7 +8,20 @@ import {
   isWildcardAddress,
   type ServiceDefinition,
 } from "../../model/index.ts";
-import { isCheckStatus, validateCheckDefinition } from "./checks/kind.ts";
+import { isCheckStatus, isScriptCheck, validateCheckDefinition } from "./checks/kind.ts";
+
+/**
+ * The origin of a registration. A registration from a configuration file is not persisted, and it
+ * is removed when the configuration no longer defines it.
+ */
+export type RegistrationSource = "config" | "remote";
+
+const SCRIPTS_DISABLED_MESSAGES: Readonly<Record<RegistrationSource, string>> = {
+  config:
+    "Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true",
+  remote:
+    "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true",
+};
 
 const INVALID_STATUS_MESSAGE = "Status for checks must 'passing', 'warning', 'critical'";
 
@@ -40,8 +53,26 @@ export function validateSidecar(sidecar: ServiceDefinition): string | undefined 
   return meta === undefined ? undefined : `Invalid SidecarService: ${meta}`;
 }
 
+/** Validates a check that is registered on its own. Throws `BadRequestError`. */
+export function validateCheck(check: CheckDefinition): void {
+  if (check.name === "") throw new BadRequestError("Missing check name");
+  if (check.status !== "" && !isCheckStatus(check.status))
+    throw new BadRequestError("Bad check status");
+  assertValidCheck(check);
+}
+
+/** Throws `ScriptsDisabledError` for a script check, unless its source may register one. */
+export function assertScriptsAllowed(
+  checks: readonly CheckDefinition[],
+  source: RegistrationSource,
+  isAllowed: boolean,
+): void {
+  if (!isAllowed && checks.some(isScriptCheck))
+    throw new ScriptsDisabledError("internal", SCRIPTS_DISABLED_MESSAGES[source]);
+}
+
 /** Throws `InvalidCheckError` if the definition is invalid. */
-export function assertValidCheck(check: CheckDefinition): void {
+function assertValidCheck(check: CheckDefinition): void {
   const problem = validateCheckDefinition(check);
   if (problem !== undefined) throw new InvalidCheckError(problem);
 }
@@ -62,7 +93,7 @@ class InvalidCheckError extends BadRequestError {
 }
 
 /** Thrown when a script check is registered on an agent that has script checks disabled. */
-export class ScriptsDisabledError extends KvorumError {
+class ScriptsDisabledError extends KvorumError {
   override readonly name = "ScriptsDisabledError";
 }
 

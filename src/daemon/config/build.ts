@@ -116,6 +116,7 @@ export function buildConfig({
     addresses,
     gossip,
     autoJoin,
+    explicit,
   });
   if (
     getSetting(explicit, "backup.continuous") === true &&
@@ -152,6 +153,7 @@ interface ResolvedSettings {
   readonly addresses: ReturnType<typeof readAddresses>;
   readonly gossip: RuntimeConfig["gossip"];
   readonly autoJoin: AutoJoin;
+  readonly explicit: SettingsTree;
 }
 
 function assemble(
@@ -165,6 +167,7 @@ function assemble(
     addresses,
     gossip,
     autoJoin,
+    explicit,
   }: ResolvedSettings,
 ): RuntimeConfig {
   const expect = reader.number("bootstrap_expect", 0);
@@ -221,6 +224,7 @@ function assemble(
     watches: reader.trees("watches"),
     warnings: [],
     merged: reader.settings,
+    explicit,
   };
 }
 

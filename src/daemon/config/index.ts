@@ -24,6 +24,6 @@ export {
 export { localConfigFileSystem, localHostInfo } from "./local-host.ts";
 export { isRelaying } from "./migration.ts";
 export type * from "./runtime.ts";
-export type { SettingsTree, SettingValue } from "./settings.ts";
+export { getSetting, type SettingsTree, type SettingValue } from "./settings.ts";
 export { expandAddressTemplate } from "./sockaddr/template.ts";
 export type { ProtocolTlsSettings } from "./tls.ts";

@@ -228,4 +228,6 @@ export interface RuntimeConfig
    * dedicated field.
    */
   readonly merged: SettingsTree;
+  /** The same without the defaults. */
+  readonly explicit: SettingsTree;
 }

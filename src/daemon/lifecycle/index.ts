@@ -1,1 +1,2 @@
+export { previewStart } from "./preview.ts";
 export { type AgentProcess, startAgentProcess } from "./start.ts";

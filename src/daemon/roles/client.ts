@@ -1,6 +1,7 @@
 import { RpcTransport } from "../../cluster/rpc/index.ts";
 import { readEpochFile } from "../../cluster/storage/index.ts";
 import { RecurringTask } from "../../lib/platform/index.ts";
+import { assert } from "../../lib/util/assert.ts";
 import { KvorumError, NoLeaderError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { isRelaying } from "../config/index.ts";
@@ -26,6 +27,7 @@ import { type AgentHandle, createAgentHandle, createAgentScope } from "./running
 import { CallFailureReporter, reportCertificateExpiry } from "./self-reports.ts";
 import { ServerList } from "./server-list.ts";
 import type { ShutdownController } from "./shutdown.ts";
+import { checkClientHasGossip } from "./start-checks.ts";
 
 /**
  * Interval and jitter for shuffling a client's server list, which rebalances load after an outage.
@@ -68,12 +70,9 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     scope.use(registerRpcCertificateMetrics(security, platform));
     stopping.checkpoint();
     const live = new ReloadableSettings(config, platform, rpc);
+    checkClientHasGossip(config);
     const pools = await openGossipPools({ ...options, id, admission, rpcAddress: undefined });
-    if (pools === undefined)
-      throw new KvorumError(
-        "config",
-        "A client finds its servers by gossip: ports.serf_lan cannot be off",
-      );
+    assert(pools !== undefined, "a client has a gossip port");
     scope.use(pools.lan);
     stopping.checkpoint();
     const servers = new ServerList(platform);

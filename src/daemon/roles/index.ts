@@ -1,5 +1,7 @@
 export type { PoolMember } from "../../cluster/gossip/index.ts";
+export { isAclDefaultDeny } from "./access/caller-policy.ts";
 export { withDefaultToken } from "./access/default-token.ts";
+export { isLoopbackIp } from "./access/peer-networks.ts";
 export { type AgentIdentity, SWARM_DOMAIN } from "./agent-security.ts";
 export { type AutoConfigResult, runAutoConfig } from "./certificates/auto-config.ts";
 export { parseCertificateLifetimeMs } from "./certificates/certificate-expiry.ts";
@@ -10,7 +12,7 @@ export {
   toSignedCertificate,
 } from "./certificates/certificate-signer.ts";
 export { runRenewalLoop } from "./certificates/renewal.ts";
-export { lacksCertificate, loadHttpsOptions, MISSING_CERTIFICATE_MESSAGE } from "./https.ts";
+export { getPendingCertificate } from "./https.ts";
 export { subscribeToServerAvailable } from "./local-agent.ts";
 export { hasOtherVoter } from "./membership/leave.ts";
 export { buildMetricsOptions } from "./metric-options.ts";
@@ -27,5 +29,8 @@ export { waitForSwap } from "./relay.ts";
 export { startServerAgent } from "./server.ts";
 export { disposeWithinTimeout, StartupAbortedError } from "./shutdown.ts";
 export { startAgent } from "./start.ts";
+export { runStartChecks, type StartOptions } from "./start-checks.ts";
+export { listRestrictions } from "./start-restrictions.ts";
 export { openNodeStorage } from "./storage.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";
+export { parseConfiguredWatches } from "./watches.ts";

@@ -5,16 +5,12 @@ import type { AgentTlsManager } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
 import { getDnsSettings } from "./dns.ts";
 import { getHttpClientLimits } from "./http-config.ts";
-import {
-  getConfiguredCertificate,
-  isHttpsEnabled,
-  loadHttpsCredentials,
-  loadHttpsOptions,
-} from "./https.ts";
+import { getConfiguredCertificate, isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
 import { getCatalogNodeMeta, getServiceAndCheckDefinitions } from "./local-agent.ts";
 import type { NodeOptions } from "./options.ts";
 import type { ReloadableSettings } from "./reloadable-settings.ts";
 import type { RequestLimiter } from "./request-limits.ts";
+import { runStartChecks } from "./start-checks.ts";
 import { parseConfiguredWatches } from "./watches.ts";
 
 /** The components that a reload updates. */
@@ -31,8 +27,8 @@ export interface ReloadableComponents {
 /**
  * Re-reads the configuration and applies the reloadable settings. As in Consul, changes to other
  * settings take effect at the next start; their names are logged and returned. If the
- * configuration is invalid, rejects with code `config` and changes nothing. Invalid service and
- * check definitions are an exception: they are skipped, and the remaining changes are applied.
+ * agent could not start with the configuration, rejects with code `config` and changes nothing.
+ * Service and check definitions that a start would skip are skipped, and the rest is applied.
  */
 export async function reloadAgentConfig(
   options: NodeOptions,
@@ -52,21 +48,21 @@ export async function reloadAgentConfig(
 }
 
 async function applyConfig(
-  { config, readConfig, platform, onReload, encryption }: NodeOptions,
+  options: NodeOptions,
   { live, security, requestLimiter, setStoreQuota, interfaces: components }: ReloadableComponents,
 ): Promise<readonly string[]> {
+  const { config, readConfig, platform, onReload, encryption } = options;
   if (readConfig === undefined) return [];
   using _reloading = onReload?.();
   const { logger } = platform.log;
   const fresh = await readConfig();
   // Validate everything first, so that an error aborts the reload before anything changes.
+  // That includes the settings that take effect at the next start, which must not fail.
+  await runStartChecks({ ...options, config: fresh });
   const watches = parseConfiguredWatches(fresh);
   const credentials = isHttpsEnabled(config, security.issuedForHttps)
     ? await loadHttpsCredentials(fresh, platform.files, security.issuedForHttps)
     : undefined;
-  // HTTPS that is turned on takes effect at the next start, which must not be the first to fail.
-  if (credentials === undefined)
-    await loadHttpsOptions(fresh, platform.files, security.issuedForHttps);
   const encrypt = await encryption?.prepare(fresh.dataKeyFile);
   const applySecurity = await security.prepare(fresh);
   if (credentials !== undefined) components?.http?.changeCredentials(credentials);

@@ -154,17 +154,6 @@ describe("version -agent", () => {
 });
 
 describe("validate", () => {
-  it("warns of a missing certificate for HTTPS", async (t) => {
-    const directory = createTempDirectory("validate");
-    t.after(() => removeDirectory(directory));
-    const files = { cert_file: join(directory, "a.pem"), key_file: join(directory, "a.key") };
-    const settings = { data_dir: "/d", bind_addr: "127.0.0.1", ports: { https: 8501 }, ...files };
-    writeFileSync(join(directory, "a.json"), JSON.stringify(settings));
-    const { code, err } = await kvorum(["validate", directory]);
-    assert.equal(code, 0);
-    assert.match(err, /would fail to start HTTPS.*cert_file: open .*a\.pem/);
-  });
-
   it("loads configuration files the same way as the agent", async () => {
     const directory = createTempDirectory("validate");
     try {

@@ -301,6 +301,7 @@ export function createServerConfig(
     watches: [],
     warnings: [],
     merged: {},
+    explicit: {},
     ...changes,
   };
 }

@@ -27,6 +27,7 @@ import { FirstRunPacer } from "./checks/first-run-pacer.ts";
 import type { CheckResult } from "./checks/types.ts";
 import { decodeDefinitions } from "./configured-definitions.ts";
 import { computeServiceContentHash } from "./content-hash.ts";
+import { reportDamagedFiles } from "./damage-report.ts";
 import {
   CHECK_SLOT_TIMEOUT_MS,
   FULL_SYNC_INTERVAL_MS,
@@ -52,6 +53,7 @@ export class LocalAgent implements AsyncDisposable {
   /** Cached because the ACL check of every TTL update looks up its service. */
   readonly #serviceHashes = new WeakMap<LocalService, string>();
   readonly #registrar: ServiceRegistrar;
+  readonly #registrationFiles: RegistrationFileStore;
   readonly #maintenance: MaintenanceManager;
   readonly #runs: RunningChecks;
   readonly #sync: AntiEntropy;
@@ -67,6 +69,7 @@ export class LocalAgent implements AsyncDisposable {
     const registrationFiles = this.#scope.use(
       new RegistrationFileStore({ directory: options.directory, files: platform.files, logger }),
     );
+    this.#registrationFiles = registrationFiles;
     const createSlots = (count: number): ConcurrencyLimiter =>
       new ConcurrencyLimiter({ count, maxWaitMs: CHECK_SLOT_TIMEOUT_MS, clock });
     const dependencies = {
@@ -144,6 +147,8 @@ export class LocalAgent implements AsyncDisposable {
       throw new KvorumError("config", fatal.message);
     }
     await agent.#registrar.restore();
+    if ((await agent.#registrationFiles.listDamaged()).length > 0)
+      agent.#scope.use(reportDamagedFiles(agent.#registrationFiles, options));
     agent.#sync.start();
     return agent;
   }

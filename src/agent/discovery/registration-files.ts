@@ -77,6 +77,8 @@ export class RegistrationFileStore {
   readonly #queuedWrites = new Map<string, { content: JsonObject; readonly done: Promise<void> }>();
   /** Files that exist or are about to be written. */
   readonly #knownFiles = new Set<string>();
+  /** The files of services and checks that could not be decoded, and have not been saved since. */
+  readonly #damagedFiles = new Set<string>();
 
   constructor(options: {
     readonly directory: string;
@@ -183,6 +185,13 @@ export class RegistrationFileStore {
     }));
   }
 
+  /** Returns the paths of the damaged files of services and checks that still exist. */
+  async listDamaged(): Promise<readonly string[]> {
+    for (const path of this.#damagedFiles)
+      if ((await this.#files.size(path)) === undefined) this.#damagedFiles.delete(path);
+    return [...this.#damagedFiles];
+  }
+
   /** Waits for pending writes. */
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#writing.values());
@@ -203,6 +212,7 @@ export class RegistrationFileStore {
         await this.#files.makeDirectory(`${this.#dataDir}/${directory}`, { private: true });
       this.#createdDirs.add(directory);
       await this.#files.replace(path, Buffer.from(`${writeJson(next.content)}\n`));
+      this.#damagedFiles.delete(path);
     });
     const next = { content, done };
     this.#queuedWrites.set(path, next);
@@ -262,6 +272,8 @@ export class RegistrationFileStore {
             file: path,
             error,
           });
+          // A TTL check without its last report is critical until the next one.
+          if (directory !== "checks/state") this.#damagedFiles.add(path);
           return [];
         }
       },

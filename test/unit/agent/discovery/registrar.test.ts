@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { JsonValue } from "../../../../src/lib/util/json.ts";
 import { type ServiceDefinition, writeAgentServices } from "../../../../src/model/index.ts";
+import { until } from "../../../support/until.ts";
 import { check, KEEP_EXISTING_CHECKS, service, startAgent } from "./support.ts";
 
 const directories: string[] = [];
@@ -84,6 +85,32 @@ describe("agent registrations", () => {
     await writeFile(join(dataDir, "services", "0".repeat(64)), "{ torn");
     const { agent } = await startAgent({ directory: dataDir });
     assert.equal(agent.services().length, 1);
+  });
+
+  it("reports each damaged file until it is registered again or deleted", async () => {
+    const dataDir = await createTempDir();
+    const first = await startAgent({ directory: dataDir });
+    await first.agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
+    await first.agent.registerCheck(check({ ...TTL, name: "disk" }));
+    await first.agent[Symbol.asyncDispose]();
+    const damage = async (directory: string): Promise<string> => {
+      const name = (await readdir(join(dataDir, directory))).find((one) => one !== "state");
+      const path = join(dataDir, directory, name ?? assert.fail(`${directory} is empty`));
+      await writeFile(path, "{ torn");
+      return path;
+    };
+    const [serviceFile, checkFile] = [await damage("services"), await damage("checks")];
+    const { agent, clock, jobs } = await startAgent({ directory: dataDir });
+    const waitForReport = (isExpected: (report: string) => boolean): Promise<boolean> =>
+      until("the job's state", async () => {
+        await clock.pass(10_000);
+        return isExpected(JSON.stringify(jobs.listOverdue()));
+      });
+    await waitForReport((report) => report.includes(`${serviceFile} is damaged`));
+    await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
+    await waitForReport((report) => report.includes(`${checkFile} is damaged`));
+    await rm(checkFile);
+    await waitForReport((report) => report === "[]");
   });
 
   it("preserves a check's state on re-registration", async () => {

@@ -127,6 +127,7 @@ export interface AgentFixture {
   readonly agent: LocalAgent;
   readonly catalog: OneNodeCatalog;
   readonly clock: SteppedClock;
+  readonly jobs: JobSupervisor;
 }
 
 /**
@@ -157,6 +158,7 @@ export async function startAgent(
 ): Promise<AgentFixture> {
   const catalog = options.catalog ?? new OneNodeCatalog();
   const clock = options.clock ?? new SteppedClock();
+  const jobs = new JobSupervisor(clock);
   const empty = { retained: Buffer.alloc(0), totalBytes: 0 };
   const agent = await LocalAgent.start({
     node: NODE,
@@ -166,7 +168,7 @@ export async function startAgent(
     backend: options.backend ?? catalog.backend,
     platform: {
       clock,
-      jobs: new JobSupervisor(clock),
+      jobs,
       random: { int: options.int ?? (() => 0), bytes: (count) => new Uint8Array(count) },
       network: {} as Network, // no check in these tests opens a connection
       files: new LocalFileSystem(),
@@ -194,7 +196,7 @@ export async function startAgent(
     members: () => options.members ?? 1,
   });
   await clock.pass(0);
-  return { agent, catalog, clock };
+  return { agent, catalog, clock, jobs };
 }
 
 export function service(name: string, changes: Partial<ServiceDefinition> = {}): ServiceDefinition {

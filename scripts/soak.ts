@@ -8,17 +8,23 @@ import { getErrorMessage } from "../src/lib/util/errors.ts";
 import { findMissingNetworkRequirement } from "../test/support/network.ts";
 import { PROGRAM } from "../test/support/programs.ts";
 import { MINIO } from "../test/support/s3-server.ts";
+import { runMemorySoak } from "./soak/memory/run.ts";
 import { POSTGRES_BIN } from "./soak/patroni.ts";
 import { runSoak, type SoakOptions } from "./soak/run.ts";
 
 const USAGE =
-  "Usage: npm run soak -- [--program PATH] [--duration 1h] [--fault-interval 5m] [--rate 5]";
+  "Usage: npm run soak -- [--memory] [--program PATH] [--duration 1h] [--fault-interval 5m] [--rate 5]";
 const INSIDE = "KVORUM_SOAK_IN_NAMESPACE";
 const PREPARE = 'mount -t tmpfs tmpfs /run && ip link set lo up && exec tini -- "$@"';
 
-function parseOptions(): SoakOptions {
+interface Options extends SoakOptions {
+  readonly isMemoryTest: boolean;
+}
+
+function parseOptions(): Options {
   const { values } = parseArgs({
     options: {
+      memory: { type: "boolean", default: false },
       program: { type: "string", default: PROGRAM },
       duration: { type: "string", default: "1h" },
       "fault-interval": { type: "string", default: "5m" },
@@ -30,11 +36,13 @@ function parseOptions(): SoakOptions {
   const rate = Number(values.rate);
   if (![durationMs, faultIntervalMs, rate].every((value) => value > 0))
     throw new Error("The duration, the fault interval and the rate must be positive");
-  return { program: resolve(values.program), durationMs, faultIntervalMs, rate };
+  const program = resolve(values.program);
+  return { program, durationMs, faultIntervalMs, rate, isMemoryTest: values.memory };
 }
 
-function checkRequirements(program: string): void {
-  const tools = [program, MINIO, "patroni", `${POSTGRES_BIN}/initdb`, "nft", "tini"];
+function checkRequirements({ program, isMemoryTest }: Options): void {
+  const siteTools = isMemoryTest ? [] : [MINIO, "patroni", `${POSTGRES_BIN}/initdb`, "nft"];
+  const tools = [program, ...siteTools, "tini"];
   const missing =
     findMissingNetworkRequirement() ??
     tools.find((tool) => spawnSync("sh", ["-c", 'command -v "$0"', tool]).status !== 0);
@@ -55,9 +63,13 @@ function runInNamespaces(): number {
   return spawnSync("setpriv", args, { env, stdio: ["ignore", "inherit", "inherit"] }).status ?? 1;
 }
 
-if (process.env[INSIDE] !== undefined) process.exit((await runSoak(parseOptions())) ? 0 : 1);
+if (process.env[INSIDE] !== undefined) {
+  const options = parseOptions();
+  const run = options.isMemoryTest ? runMemorySoak : runSoak;
+  process.exit((await run(options)) ? 0 : 1);
+}
 try {
-  checkRequirements(parseOptions().program);
+  checkRequirements(parseOptions());
 } catch (error) {
   console.error(`${getErrorMessage(error)}\n${USAGE}`);
   process.exit(2);

@@ -14,11 +14,15 @@ export interface Growth {
  * Compares the medians of the middle and the last third of the samples. Medians ignore the peaks of
  * faults, snapshots and garbage. `slack` is an allowed increase, in the unit of the samples.
  */
-export function measureGrowth(samples: readonly number[], slack: number): Growth {
+export function measureGrowth(
+  samples: readonly number[],
+  slack: number,
+  tolerance = TOLERANCE,
+): Growth {
   const third = Math.ceil(samples.length / 3);
   const middle = getMedian(samples.slice(-2 * third, -third));
   const last = getMedian(samples.slice(-third));
-  return { middle, last, isLevel: last <= middle * TOLERANCE + slack };
+  return { middle, last, isLevel: last <= middle * tolerance + slack };
 }
 
 function getMedian(values: readonly number[]): number {

@@ -58,7 +58,7 @@ export class Usage {
   }
 }
 
-function measureBytes(path: string): number {
+export function measureBytes(path: string): number {
   try {
     const stat = statSync(path);
     if (!stat.isDirectory()) return stat.size;

@@ -14,7 +14,7 @@ export { type KeyView, watchKeys } from "./key-view.ts";
 export { type Mirror, type MirrorOptions, mirrorPrefix, watchEntries } from "./mirror.ts";
 export { RETRY_DELAY_MS, waitToRetry } from "./retry.ts";
 export { createSettingsError } from "./settings/invalid-settings.ts";
-export { formatLocation, type Layer, parseLayers, selectLayerKeys } from "./settings/layers.ts";
+export { formatLocation, parseLayers, selectLayerKeys } from "./settings/layers.ts";
 export {
   listSettingValues,
   type MergedSettings,

@@ -47,6 +47,7 @@ const PAGE_SECTIONS: Readonly<Record<string, PageSection>> = {
   keys: {},
   heavy: {},
   dns: {},
+  lookups: { runsOnce: true },
   waiting: {},
   streams: { formatSize: ({ manyKeys }) => ` --keys ${manyKeys}` },
   ingress: {},

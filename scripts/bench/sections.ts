@@ -7,6 +7,7 @@ import { benchDeployed, benchGossipKey, benchHeavy, benchMixed } from "./deploye
 import { benchDns } from "./dns.ts";
 import { benchIngress } from "./ingress.ts";
 import { benchKeys } from "./keys.ts";
+import { benchLookups } from "./lookups.ts";
 import { benchRates } from "./rates.ts";
 import { benchRecovery } from "./recovery.ts";
 import { benchScheduling } from "./scheduling.ts";
@@ -35,6 +36,7 @@ export const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<
   template: benchTemplate,
   cutover: benchCutover,
   dns: benchDns,
+  lookups: benchLookups,
   scheduling: benchScheduling,
   ingress: benchIngress,
 };

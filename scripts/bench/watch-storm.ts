@@ -1,6 +1,6 @@
-import { join } from "node:path";
-import { ServerProcess } from "../../test/support/server-process.ts";
+import type { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
+import { withClient } from "./client-agent.ts";
 import {
   type BenchContext,
   limitPeriod,
@@ -29,25 +29,11 @@ const CONFIG = {
  */
 export async function benchWatchStorm(bench: BenchContext): Promise<void> {
   await withClusters(bench, { servers: 3, config: CONFIG }, async (standings) => {
-    for (const standing of standings) {
-      const leader = await standing.leader();
-      const client = new ServerProcess({
-        program: standing.program,
-        name: "client",
-        address: leader.address.replace(/\d+$/, "4"),
-        directory: join(leader.directory, "client"),
-        config: { ...CONFIG, server: false, retry_join: [leader.address] },
-      });
-      client.start();
-      try {
-        await until("the client has joined", () =>
-          client.api.put("watched", "").catch(() => false),
-        );
+    for (const standing of standings)
+      await withClient(standing, CONFIG, async (client) => {
+        await client.api.put("watched", "");
         await measureStorm(bench, standing, client);
-      } finally {
-        await client.kill();
-      }
-    }
+      });
   });
 }
 

@@ -111,6 +111,8 @@ export class AnswerLease implements Disposable {
   /** Records that the servers have accepted a write of this agent that may change answers. */
   recordOwnChange(): void {
     this.#changes++;
+    // The next lookup then seldom has to wait for the leader.
+    if (this.#tracker !== "" && !this.#isFailing) void this.#renew();
   }
 
   [Symbol.dispose](): void {

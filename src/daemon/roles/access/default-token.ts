@@ -12,7 +12,7 @@ export function withDefaultToken(backend: RpcBackend, token: () => string): RpcB
   };
 }
 
-export function applyDefaultToken<
+function applyDefaultToken<
   R extends MethodRequest<MethodName> | { readonly options: { readonly token: string } },
 >(request: R, token: string): R {
   if (token === "" || !("options" in request) || request.options.token !== "") return request;

@@ -8,7 +8,7 @@ import {
 import type { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
 import { type BenchContext, limitPeriod, withClusters } from "./contestants.ts";
-import { format, median } from "./results.ts";
+import { median } from "./results.ts";
 
 const SIZES = [1, 1_000, 10_000];
 const QUICK_SIZES = [1, 100];
@@ -16,6 +16,7 @@ const INSTANCES_PER_TRANSACTION = 40;
 const CHANGES = 15;
 /** Lets each change find the command idle. */
 const PAUSE_MS = 200;
+/** V8 returns the memory of old results only after it has been idle for a while. */
 const IDLE_MS = 30_000;
 const TEMPLATE = `timeout {{ key "bench/timeout" }}
 {{ range service "web" }}server {{ .Node }} {{ .Address }}:{{ .Port }} weight {{ .Weights.Passing }}
@@ -50,25 +51,29 @@ async function measure(bench: BenchContext, server: ServerProcess, size: number)
     args: ["template", `-http-addr=${server.address}:8500`, `-template=${source}:${output}`],
     logFile: join(directory, "log"),
   });
-  const timeChanges = async (change: (value: number) => Promise<unknown>): Promise<number> => {
+  const label = `Template with ${size.toLocaleString("en-US")} instances`;
+  const record = (name: string, unit: string, value: number): void =>
+    bench.figures.add(0, `${label}: ${name}`, unit, "less", value);
+  const getCpuMs = (): number => command.cpuTimeMs() + server.process.cpuTimeMs();
+  const timeChanges = async (name: string, change: (value: number) => Promise<unknown>) => {
     const samples: number[] = [];
+    const cpuBeforeMs = getCpuMs();
     for (let at = 1; at <= (bench.quick ? 2 : CHANGES); at++) {
       await sleep(PAUSE_MS);
       const startedAt = performance.now();
       const [swappedAt] = await Promise.all([waitForSwap(directory), change(size + 1_000 + at)]);
       samples.push(swappedAt - startedAt);
     }
-    return median(samples);
+    record(name, "ms", median(samples));
+    record(`${name}, CPU time with the leader`, "ms", (getCpuMs() - cpuBeforeMs) / samples.length);
   };
-  const record = (name: string, unit: string, value: number): void =>
-    bench.figures.add(0, `Template with ${format(size)} instances: ${name}`, unit, "less", value);
   try {
     await until("all instances are rendered", () => countLines(output) === size + 1, 60_000);
     const moveInstance = (port: number) => transact(server, buildInstance(0, port));
-    record("changed instance", "ms", await timeChanges(moveInstance));
+    await timeChanges("changed instance", moveInstance);
     const putKey = (value: number) =>
       server.api.json("PUT", "/v1/kv/bench/timeout", { body: `${value}` });
-    record("changed key", "ms", await timeChanges(putKey));
+    await timeChanges("changed key", putKey);
     await sleep(limitPeriod(bench, IDLE_MS));
     record("idle memory", "MiB", command.memory() / 2 ** 20);
   } finally {

@@ -18,7 +18,7 @@ const FIXTURES = join(ROOT, "test", "fixtures", "stored");
 const FORMATS = [
   ...["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec"],
   ...["10", "10-job-runs", "10-f55b5a88", "11", "11-3d65b4e1", "11-recovered", "11-197a4014"],
-  ...["11-rotated", "11-5a91ea50"],
+  ...["11-rotated", "11-5a91ea50", "12"],
 ];
 /** The address in the stored certificates and Raft configuration. */
 const ADDRESS = "10.77.0.1";
@@ -39,6 +39,8 @@ interface Expected {
   /** The names of the notification receivers. */
   readonly receivers?: readonly string[];
   readonly epoch?: string;
+  /** A token from a login, which may write under `flags/`. */
+  readonly loginToken?: string;
   /** The codes of the problems that the store has recorded. */
   readonly problems?: readonly string[];
   /** Maps the path of each Kubernetes list to its items. */
@@ -220,8 +222,50 @@ async function checkAgentToken(server: ServerProcess): Promise<void> {
   assert.deepEqual(addresses, [ADDRESS]);
 }
 
+/** Checks the history of a key. Its first writer's token has been deleted. */
+async function checkAttributions(server: ServerProcess, expected: Expected): Promise<void> {
+  server.api.token = expected.loginToken ?? assert.fail("The archive has no token from a login");
+  await until("the login's token writes", () => server.api.put("flags/search", "beta"));
+  const versions = await server.api.json("GET", "/v1/kv-history/versions/flags/search?limit=3");
+  const attributions = (versions as { WriterName?: string; Message?: string }[])
+    .slice(0, 3)
+    .map(({ WriterName, Message }) => [WriterName, Message]);
+  assert.deepEqual(attributions, [
+    ["nightly-build via ci", undefined],
+    ["nightly-build via ci", "Turn search on again"],
+    ["Deployment pipeline", "Turn search off"],
+  ]);
+}
+
+/** Checks the maintenance of `billing`, which its agent has taken over from the catalog. */
+async function checkMaintenance(server: ServerProcess, expected: Expected): Promise<void> {
+  server.api.token = expected.managementToken;
+  const id = "_service_maintenance:billing";
+  const checks = await until("the agent lists its checks", () =>
+    server.api.json("GET", "/v1/agent/checks"),
+  );
+  assert.equal((checks as Record<string, { Notes: string }>)[id]?.Notes, "Schema change");
+  await server.api.json("PUT", "/v1/catalog/maintenance/keeper?enable=false&service-id=billing");
+  await until("the maintenance has ended", async () => {
+    const remaining = await server.api.json("GET", "/v1/agent/checks");
+    return !Object.hasOwn(remaining as object, id);
+  });
+}
+
+/** Checks a volume that was adopted while its restore hook ran. */
+async function checkPendingHook(server: ServerProcess, expected: Expected): Promise<void> {
+  server.api.token = expected.managementToken;
+  const volume = await until("the volume is listed", () =>
+    cli(PROGRAM, server, "volume", "inspect", "ledger_rows"),
+  );
+  assert.equal(JSON.parse(volume)[0].hold, "its restore hook");
+  // No route shows these fields, so look for them in a snapshot.
+  const snapshot = gunzipSync((await server.api.request("GET", "/v1/snapshot")).body);
+  for (const field of ["dataId", "isAdopted"]) assert.ok(snapshot.includes(field), field);
+}
+
 inNamespace(
-  "opens the workloads stored in data formats 4 to 11",
+  "opens the workloads stored in data formats 4 to 12",
   { file: import.meta.url, tools: [] },
   () => {
     before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
@@ -253,5 +297,14 @@ inNamespace(
 
     it("keeps a token that was set through the API", () =>
       withArchive("11-rotated", "data", checkAgentToken));
+
+    it("keeps the writers' names and the messages in durable history", () =>
+      withArchive("12", "data", checkAttributions));
+
+    it("keeps a maintenance that was started through the catalog, and ends it there", () =>
+      withArchive("12", "data", checkMaintenance));
+
+    it("keeps the restore hook of an adopted volume pending", () =>
+      withArchive("12-volumes", "data", checkPendingHook));
   },
 );

@@ -281,7 +281,9 @@ export class AgentWorld implements World {
     this.restores.push(record);
     this.scheduler.trace(`${via.name} restores the snapshot of index ${snapshot.index}`);
     const request = { body: snapshot.archive, timeoutMs: RESTORE_TIMEOUT_MS };
-    const { status, outcome } = await via.http("PUT", "/v1/snapshot", request);
+    // Servers of the previous release cannot keep the current ACLs.
+    const query = this.plan.oldLogVersion === undefined ? "" : "?restore-acls";
+    const { status, outcome } = await via.http("PUT", `/v1/snapshot${query}`, request);
     record.toMs = this.scheduler.now;
     if (status === 200) record.outcome = "ok";
     else if (outcome === "refused") record.outcome = "refused";

@@ -154,8 +154,11 @@ function describeEvent(event: JournalEventJson): string {
       return `${Node}: ${event.Planned === true ? "stopped" : Change}`;
     case "suspicion":
       return `${Node}: suspected by ${event.Accusers?.join(", ")}`;
-    case "check":
-      return `${Service ? `${instance} on ${Node}` : Node}: "${event.Name}" is ${event.Status}`;
+    case "check": {
+      const subject = Service ? `${instance} on ${Node}` : Node;
+      if (event.Planned !== true) return `${subject}: "${event.Name}" is ${event.Status}`;
+      return `${subject}: maintenance ${event.Status === "passing" ? "ended" : "began"}`;
+    }
     case "instance":
       return `${instance} on ${Node}: ${AUTOMATIC_REMOVALS[Change] ?? Change}`;
     case "deployment":

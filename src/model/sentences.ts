@@ -222,6 +222,7 @@ export const COMPOSED_SENTENCES = {
     "No agent runs this check, so its status may be wrong. Set enable_external_checks on a running agent, and give each such agent a token (external_checks, or else agent) that may read the node and write the check's service or node",
   "last-instance-expired": "The last instance was removed because its health check kept failing",
   "last-instance-node-left": "The last instance was removed because its node left the cluster",
+  "fix-maintenance": "When the work is done, run: {command}",
   "fix-service-lost": "Start an instance. If the service is no longer needed, run: {command}",
   "fix-unchecked":
     "Nothing checks this node. It needs the metadata external-node=true, an HTTP or TCP check, and an agent with enable_external_checks whose token may write that check",

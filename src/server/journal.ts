@@ -3,6 +3,7 @@ import { assertNever } from "../lib/util/assert.ts";
 import { LruCache } from "../lib/util/collections/lru-cache.ts";
 import {
   encodeMessage,
+  isMaintenanceCheck,
   type JournalPage,
   type JournalPayload,
   type MethodRequest,
@@ -206,6 +207,7 @@ export class RoutineEventFilter {
   }
 
   #isRoutine(event: CheckEvent): boolean {
+    if (isMaintenanceCheck(event.check)) return false;
     const key = `${event.node} ${event.check}`;
     const wasOmitted = this.#omitted.get(key) === true;
     this.#omitted.delete(key);

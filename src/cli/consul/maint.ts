@@ -2,6 +2,7 @@ import type { Client } from "../../api/client/index.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { asJsonObject, isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
+import { listCatalogMaintenance, setNodeMaintenance } from "../catalog/maintenance.ts";
 import type { Command, Terminal } from "../command.ts";
 import {
   type CommandContext,
@@ -10,6 +11,7 @@ import {
   printResult,
   withApiClient,
 } from "../command-helpers.ts";
+import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
 import { JSON_FORMAT_FLAG } from "../json-format.ts";
 
@@ -19,12 +21,14 @@ const SERVICE_MAINTENANCE = "_service_maintenance:";
 export const maintCommand: Command = {
   usage: "maint [options]",
   argumentMessages: { advice: "Maintenance applies to the whole node unless you use -service=ID." },
-  help: "Puts a node or one of its services into maintenance mode by registering a critical check, which excludes it from DNS and\nhealth queries. Maintenance mode persists across restarts until it is disabled. Without flags, lists the node and services\nthat are in maintenance mode on this agent, and the modes that it remembers for absent instances.",
+  help: "Puts a node or one of its services into maintenance mode by registering a critical check, which excludes it from DNS and\nhealth queries. Maintenance mode persists across restarts until it is disabled. Without flags, lists the node and services\nthat are in maintenance mode on this agent, and the modes that it remembers for absent instances.\n\nWith -node, it works from any agent, also for an external service or while that node's agent is down:\n\n    $ kvorum maint -enable -node=node-4 -service=web-1 -reason=upgrade\n    $ kvorum maint -all",
   api: CLIENT_FLAGS,
   flags: [
+    { name: "all", kind: "bool", help: "Lists everything in maintenance mode in the datacenter." },
     { name: "disable", kind: "bool", help: "Disables maintenance mode." },
     { name: "enable", kind: "bool", help: "Enables maintenance mode." },
     JSON_FORMAT_FLAG,
+    { name: "node", kind: "string", help: "Name of a node to use instead of this agent's." },
     {
       name: "reason",
       kind: "string",
@@ -47,13 +51,16 @@ export const maintCommand: Command = {
       return failCommand(terminal, "Reason may only be provided with -enable");
     if (!enable && !disable && flags.string("service") !== "")
       return failCommand(terminal, "Service requires either -enable or -disable");
-    return withApiClient(
-      { flags, terminal, errorPrefix: "Error querying Consul agent" },
-      (client) =>
-        enable || disable
-          ? setMaintenance(client, flags, terminal)
-          : listMaintenance(client, { flags, terminal }),
-    );
+    if (flags.bool("all") && (enable || disable || flags.has("node")))
+      return failCommand(terminal, "-all only lists. Omit it to use -enable, -disable or -node");
+    const context = { flags, terminal };
+    return withApiClient({ ...context, errorPrefix: "Error querying Consul agent" }, (client) => {
+      if (flags.has("node") && (enable || disable)) return setNodeMaintenance(client, context);
+      if (flags.has("node") || flags.bool("all")) return listCatalogMaintenance(client, context);
+      return enable || disable
+        ? setMaintenance(client, flags, terminal)
+        : listMaintenance(client, context);
+    });
   },
 };
 
@@ -88,10 +95,12 @@ async function listMaintenance(client: Client, context: CommandContext): Promise
   const ofNode = all.filter(({ CheckID }) => CheckID === NODE_MAINTENANCE);
   const ofServices = all.filter(({ CheckID }) => String(CheckID).startsWith(SERVICE_MAINTENANCE));
   const lines = [
-    ...ofNode.map(({ Notes }) => `Node:\n  Name:   ${NodeName}\n  Reason: ${Notes}\n`),
+    ...ofNode.map(
+      ({ Notes }) => `Node:\n  Name:   ${NodeName}\n  Reason: ${escapeToSingleLine(`${Notes}`)}\n`,
+    ),
     ...ofServices.map(
       ({ ServiceID, Notes, Output }) =>
-        `Service:\n  ID:     ${ServiceID}\n  Reason: ${Notes}\n${Output ? `  Note:   ${Output}\n` : ""}`,
+        `Service:\n  ID:     ${ServiceID}\n  Reason: ${escapeToSingleLine(`${Notes}`)}\n${Output ? `  Note:   ${Output}\n` : ""}`,
     ),
   ];
   return printResult(context, [...ofNode, ...ofServices], lines);

@@ -20,7 +20,7 @@ const SENTENCES_WITH_OUTPUT = [
  */
 export function omitCheckOutput<P extends ClusterProblem>(problem: P): P {
   const { Code, Message } = problem;
-  const end = Code === "check-failing" ? 0 : findOutputStart(Message);
+  const end = Code === "check-failing" || Code === "maintenance" ? 0 : findOutputStart(Message);
   if (end === Message.length) return problem;
   return { ...problem, Message: Message.slice(0, end).replace(/(: | \()$/, ""), Reason: undefined };
 }

@@ -187,7 +187,12 @@ const PROBLEMS = {
     title: "Health check failing",
     area: "cluster",
     meaning:
-      "A health check fails. For a [service](services.md#the-health-of-a-service), this is critical only if no instance is ready. Maintenance mode is a warning",
+      "A health check fails. For a [service](services.md#the-health-of-a-service), this is critical only if no instance is ready",
+  },
+  maintenance: {
+    title: "Planned maintenance",
+    area: "cluster",
+    meaning: "A node or an instance is in [maintenance mode](services.md#maintenance-mode)",
   },
   "service-lost": {
     title: "No instance left",

@@ -2,6 +2,7 @@ import { estimateSize } from "../../lib/util/estimate-size.ts";
 import { Listeners } from "../../lib/util/listeners.ts";
 import {
   isEventAboutService,
+  isMaintenanceCheck,
   type JournalEvent,
   type JournalPage,
   type JournalPayload,
@@ -229,6 +230,8 @@ function listIdentifyingFields(what: JournalPayload): readonly unknown[] | undef
     case "task":
       return [what.kind, what.service, what.specIndex, what.change, what.container, what.exitCode];
     case "check":
+      // Each maintenance has its own reason.
+      if (isMaintenanceCheck(what.check)) return undefined;
       return [what.kind, what.node, what.check, what.service, what.before, what.status];
     case "suspicion":
       return [what.kind, what.node];

@@ -40,13 +40,14 @@ export function* listCheckProblems(
 ): Generator<void, readonly ClusterProblem[]> {
   const { canRead } = evidence;
   const faults = yield* collectFaults(evidence);
-  const byNode = new Map<string, ClusterProblem>();
-  for (const [{ node, serviceId }, fault] of faults) {
+  const byId = new Map<string, ClusterProblem>();
+  for (const [{ serviceId }, fault] of faults) {
+    // A node's maintenance and its failing checks have different IDs, so neither hides the other.
     if (serviceId === "" && fault.CausedBy === undefined)
-      byNode.set(node, mergeFaults(byNode.get(node), fault));
+      byId.set(getProblemId(fault), mergeFaults(byId.get(getProblemId(fault)), fault));
     yield;
   }
-  const problems = [...byNode.values()];
+  const problems = [...byId.values()];
   for (const service of yield* listAffectedServices(view, faults, evidence)) {
     const problem = yield* assessService(view, service, faults, evidence);
     if (problem !== undefined) problems.push(problem);
@@ -61,7 +62,7 @@ export function* listCheckProblems(
 
 /**
  * Builds a problem for each failing check, except on restarting nodes. The checks of a node that is
- * down become effects of that outage.
+ * down become effects of that outage. Maintenance is shown in either case.
  */
 function* collectFaults(evidence: CheckEvidence): Generator<void, Faults> {
   const conditions = new Map(evidence.nodes.map(({ Name, Condition }) => [Name, Condition]));
@@ -72,6 +73,10 @@ function* collectFaults(evidence: CheckEvidence): Generator<void, Faults> {
   const faults = new Map<Check, ClusterProblem>();
   for (const check of [...evidence.failing, ...unattended]) {
     yield;
+    if (isMaintenanceCheck(check.checkId)) {
+      faults.set(check, buildMaintenanceProblem(check));
+      continue;
+    }
     const condition = conditions.get(check.node);
     const isDown = down.has(check.node) || condition === "down";
     if (condition === "restarting" && !isDown) continue;
@@ -153,13 +158,18 @@ function isOwnCriticalFault(fault: ClusterProblem | undefined): boolean {
   return fault?.Severity === "critical" && fault.CausedBy === undefined;
 }
 
-/** Returns an instance's own faults, and the critical faults of its node as effects. */
+/**
+ * Returns an instance's own faults, and the critical faults of its node as effects. The instance's
+ * own maintenance explains them all.
+ */
 function listInstanceFaults(
   { checks }: InstanceWithChecks,
   faults: Faults,
 ): readonly ClusterProblem[] {
-  const isInMaintenance = checks.some(({ checkId }) => isMaintenanceCheck(checkId));
-  return checks.flatMap((check) => {
+  const maintenance = checks.filter(({ checkId }) => isMaintenanceCheck(checkId));
+  const own = maintenance.filter(({ serviceId }) => serviceId !== "");
+  const isInMaintenance = maintenance.length > 0;
+  return (own.length > 0 ? own : checks).flatMap((check) => {
     const fault = faults.get(check);
     if (fault === undefined) return [];
     const Severity = isInMaintenance ? "warning" : fault.Severity;
@@ -172,20 +182,20 @@ function listInstanceFaults(
 
 /**
  * Adds a fault to a group, which shows its most severe fault. At equal severity, a root cause takes
- * precedence over an effect.
+ * precedence over an effect, and any failure over maintenance.
  */
 function mergeFaults(group: ClusterProblem | undefined, fault: ClusterProblem): ClusterProblem {
   if (group === undefined) return fault;
-  const getRank = ({ Severity, CausedBy }: ClusterProblem): number =>
-    (Severity === "critical" ? 2 : 0) + (CausedBy === undefined ? 1 : 0);
+  const getRank = ({ Code, Severity, CausedBy }: ClusterProblem): number =>
+    Code === "maintenance"
+      ? -1
+      : (Severity === "critical" ? 2 : 0) + (CausedBy === undefined ? 1 : 0);
   return { ...(getRank(fault) > getRank(group) ? fault : group), Count: group.Count + 1 };
 }
 
 function buildCheckProblem(check: Check, isNodeDown: boolean): ClusterProblem {
-  // An operator has requested maintenance mode, so it is a warning, as a drain is.
   // A node's own check fails until it has synced after a restart.
-  const isExpected =
-    isMaintenanceCheck(check.checkId) || (check.checkId === SERF_CHECK_ID && !isNodeDown);
+  const isExpected = check.checkId === SERF_CHECK_ID && !isNodeDown;
   return {
     Code: "check-failing",
     Severity: check.status === "critical" && !isExpected ? "critical" : "warning",
@@ -194,6 +204,21 @@ function buildCheckProblem(check: Check, isNodeDown: boolean): ClusterProblem {
     Message: redactUrlQueries(check.output.trim()) || check.notes,
     Count: 1,
     Check: check.name,
+  };
+}
+
+/** An operator has requested maintenance mode, so it is a warning, as a drain is. */
+function buildMaintenanceProblem({ node, serviceId, serviceName, notes }: Check): ClusterProblem {
+  const instance = serviceId === "" ? "" : ` -service=${quoteShellWord(serviceId)}`;
+  const command = `kvorum maint -disable -node=${quoteShellWord(node)}${instance}`;
+  return {
+    Code: "maintenance",
+    Severity: "warning",
+    Service: serviceName,
+    Node: node,
+    Message: notes,
+    Count: 1,
+    Remedies: [explain("fix-maintenance", { command })],
   };
 }
 

@@ -550,7 +550,8 @@ function presentProblem(problem: ReportedProblem): ReportedProblem {
 
 function addReason<P extends ClusterProblem>(problem: P): P {
   const { Code, Message, Reason } = problem;
-  if (Reason !== undefined || Message === "" || Code === "check-failing") return problem;
+  const isFromCheck = Code === "check-failing" || Code === "maintenance";
+  if (Reason !== undefined || Message === "" || isFromCheck) return problem;
   return { ...problem, Reason: quote(Message) };
 }
 

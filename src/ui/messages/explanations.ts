@@ -216,6 +216,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Последний экземпляр удалён, потому что его узел покинул кластер",
     zh: "最后一个实例因其节点离开集群而被移除",
   },
+  "fix-maintenance": {
+    ru: "Когда работы завершатся, выполните: {command}",
+    zh: "维护完成后，请运行：{command}",
+  },
   "fix-service-lost": {
     ru: "Запустите экземпляр. Если сервис больше не нужен, выполните: {command}",
     zh: "请启动一个实例。如果不再需要此服务，请运行：{command}",

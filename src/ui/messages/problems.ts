@@ -86,6 +86,7 @@ export const PROBLEM_MESSAGES = {
   },
   "backup-missed": { en: "Backup missed", ru: "Резервная копия не создана", zh: "备份未完成" },
   "service-lost": { en: "No instance left", ru: "Не осталось экземпляров", zh: "没有剩余实例" },
+  maintenance: { en: "Planned maintenance", ru: "Плановое обслуживание", zh: "计划维护" },
   "check-failing": { en: "Health check failing", ru: "Проверка не проходит", zh: "健康检查失败" },
   unschedulable: { en: "Cannot be scheduled", ru: "Нет подходящего узла", zh: "无法调度" },
   "dependency-unmet": { en: "Waiting for dependency", ru: "Ожидает зависимость", zh: "等待依赖" },

@@ -100,7 +100,7 @@ export const SAMPLES: Readonly<Record<string, readonly Sample[]>> = {
   lock: ["app/lock true"],
   login: ["-method web -bearer-token-file DIR/token -token-sink-file DIR/sink"],
   logout: [""],
-  maint: ["-enable", "-disable", "-enable -service web"],
+  maint: ["-enable", "-disable", "-enable -service web", "-enable -node web -service web"],
   "migrate cutover": ["-to kvorum"],
   "network create": ["new"],
   "network rm": ["web"],

@@ -269,7 +269,7 @@ describe("the notifier's view of the cluster", () => {
     const problems = await listClusterProblems(createLeaderContext(harness.store), undefined);
     assert.deepEqual(
       problems.map(({ ID, Severity }) => `${ID} ${Severity}`),
-      ["service/web/check-failing critical", "node/n1/check-failing warning"],
+      ["service/web/check-failing critical", "node/n1/maintenance warning"],
     );
   });
 

@@ -60,6 +60,27 @@ describe("the health of a service", () => {
     assert.equal(summarize(await listProblems(harness)), "warning 0/1");
   });
 
+  it("shows maintenance in place of that instance's failures, but not of another's", async () => {
+    const harness = createStore("n1", "n2");
+    for (const id of ["http", "_service_maintenance:web"])
+      harness.check(id, { serviceId: "web", status: "critical" });
+    const listIds = async () => (await listProblems(harness)).map(getProblemId);
+    assert.deepEqual(await listIds(), ["service/web/maintenance"]);
+    harness.check("http", { node: "n2", serviceId: "web", status: "critical" });
+    assert.deepEqual(await listIds(), ["service/web/check-failing"]);
+  });
+
+  it("shows a node's maintenance beside its failing check, and while it is away", async () => {
+    const harness = createStore("n1");
+    for (const id of ["disk", "_node_maintenance"]) harness.check(id, { status: "critical" });
+    const ids = (await listProblems(harness)).map(getProblemId);
+    assert.deepEqual(ids.sort(), ["node/n1/check-failing", "node/n1/maintenance"]);
+    for (const Condition of ["down", "restarting"] as const) {
+      const problems = await listProblems(harness, { nodes: [{ Name: "n1", Condition }] });
+      assert.deepEqual(problems.map(getProblemId), ["node/n1/maintenance"]);
+    }
+  });
+
   it("is an effect of a node that is down, but not of one that restarts", async () => {
     const harness = createStore("n1");
     harness.service("consul");

@@ -1,6 +1,6 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
-import type { Check, JournalPayload } from "../../../model/index.ts";
+import { type Check, isMaintenanceCheck, type JournalPayload } from "../../../model/index.ts";
 import { MAX_EVENT_OUTPUT_LENGTH } from "../limits.ts";
 import { CommandRejectedError } from "../outcome.ts";
 import { WATCH_TOPICS } from "../read-context.ts";
@@ -83,11 +83,11 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
 
 /**
  * Builds a status change event. Keeps only the first line of output, because the journal retains
- * events for hours.
+ * events for hours. For maintenance, that is the reason.
  */
 function toCheckEvent(check: Check, before: string): JournalPayload {
-  const output =
-    check.output.trimStart().split("\n", 1)[0]?.slice(0, MAX_EVENT_OUTPUT_LENGTH) ?? "";
+  const text = isMaintenanceCheck(check.checkId) ? check.notes : check.output;
+  const output = text.trimStart().split("\n", 1)[0]?.slice(0, MAX_EVENT_OUTPUT_LENGTH) ?? "";
   return {
     kind: "check",
     node: check.node,
@@ -111,6 +111,11 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
   if (check.serviceId === "") tx.bump("services");
   tables.checks.remove(buildCompoundKey(normalizeNameCase(node), normalizeNameCase(checkId)));
   recordChange(tx, check);
+  // Maintenance ends with the deletion of its check, so the journal shows that as a recovery.
+  if (isMaintenanceCheck(check.checkId)) {
+    const ended = { ...check, status: "passing", notes: "" };
+    tx.emit({ kind: "happened", what: toCheckEvent(ended, check.status) });
+  }
   invalidateCheckSessions(tx, node, checkId);
 }
 

@@ -130,7 +130,7 @@ function Subject({ problem }: { readonly problem: ClusterProblem }) {
   if (Code in ROUTE_CODES && (Service || Resource))
     return <a href={buildHref("routes")}>{Resource ?? Service}</a>;
   if (Resource !== undefined || problem.Deleted) return <b>{Resource ?? Service}</b>;
-  if (Service !== "" && Code !== "check-failing" && Code !== "service-lost")
+  if (Service !== "" && !["check-failing", "maintenance", "service-lost"].includes(Code))
     return <ServiceLink name={Service} />;
   if (Service !== "") return <a href={buildServiceHref(Service)}>{Service}</a>;
   if (Node !== "") return <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>;

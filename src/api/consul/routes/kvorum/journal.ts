@@ -9,6 +9,7 @@ import { getErrorMessage } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import {
   type CodedMessage,
+  isMaintenanceCheck,
   JOURNAL_EVENT_KINDS,
   type JournalEvent,
   type JournalPage,
@@ -244,6 +245,7 @@ function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue
         Status: what.status,
         Before: what.before,
         Output: what.output,
+        ...(isMaintenanceCheck(what.check) && { Planned: true }),
       };
     case "instance":
       return {

@@ -3,7 +3,7 @@ import { assertNever } from "../../../../lib/util/assert.ts";
 import type { JsonObject } from "../../../../lib/util/json.ts";
 import type { NodeIdentity, ServiceIdentity, TemplatedPolicy } from "../../../../model/index.ts";
 
-export interface PolicyDefinition {
+interface PolicyDefinition {
   readonly kind: "policy";
   readonly name: string;
   readonly description: string;
@@ -11,7 +11,7 @@ export interface PolicyDefinition {
   readonly rules: string;
 }
 
-export interface RoleDefinition {
+interface RoleDefinition {
   readonly kind: "role";
   readonly name: string;
   readonly description: string;

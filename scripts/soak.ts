@@ -8,23 +8,23 @@ import { getErrorMessage } from "../src/lib/util/errors.ts";
 import { findMissingNetworkRequirement } from "../test/support/network.ts";
 import { PROGRAM } from "../test/support/programs.ts";
 import { MINIO } from "../test/support/s3-server.ts";
-import { runMemorySoak } from "./soak/memory/run.ts";
+import { MEMORY_TESTS, type MemoryTest, runMemorySoak } from "./soak/memory/run.ts";
 import { POSTGRES_BIN } from "./soak/patroni.ts";
 import { runSoak, type SoakOptions } from "./soak/run.ts";
 
 const USAGE =
-  "Usage: npm run soak -- [--memory] [--program PATH] [--duration 1h] [--fault-interval 5m] [--rate 5]";
+  "Usage: npm run soak -- [--memory churn|lookups] [--program PATH] [--duration 1h] [--fault-interval 5m] [--rate 5]";
 const INSIDE = "KVORUM_SOAK_IN_NAMESPACE";
 const PREPARE = 'mount -t tmpfs tmpfs /run && ip link set lo up && exec tini -- "$@"';
 
 interface Options extends SoakOptions {
-  readonly isMemoryTest: boolean;
+  readonly memoryTest: MemoryTest | undefined;
 }
 
 function parseOptions(): Options {
   const { values } = parseArgs({
     options: {
-      memory: { type: "boolean", default: false },
+      memory: { type: "string" },
       program: { type: "string", default: PROGRAM },
       duration: { type: "string", default: "1h" },
       "fault-interval": { type: "string", default: "5m" },
@@ -36,12 +36,15 @@ function parseOptions(): Options {
   const rate = Number(values.rate);
   if (![durationMs, faultIntervalMs, rate].every((value) => value > 0))
     throw new Error("The duration, the fault interval and the rate must be positive");
+  const memoryTest = MEMORY_TESTS.get(values.memory ?? "");
+  if (values.memory !== undefined && memoryTest === undefined)
+    throw new Error(`There is no memory test "${values.memory}"`);
   const program = resolve(values.program);
-  return { program, durationMs, faultIntervalMs, rate, isMemoryTest: values.memory };
+  return { program, durationMs, faultIntervalMs, rate, memoryTest };
 }
 
-function checkRequirements({ program, isMemoryTest }: Options): void {
-  const siteTools = isMemoryTest ? [] : [MINIO, "patroni", `${POSTGRES_BIN}/initdb`, "nft"];
+function checkRequirements({ program, memoryTest }: Options): void {
+  const siteTools = memoryTest ? [] : [MINIO, "patroni", `${POSTGRES_BIN}/initdb`, "nft"];
   const tools = [program, ...siteTools, "tini"];
   const missing =
     findMissingNetworkRequirement() ??
@@ -65,8 +68,9 @@ function runInNamespaces(): number {
 
 if (process.env[INSIDE] !== undefined) {
   const options = parseOptions();
-  const run = options.isMemoryTest ? runMemorySoak : runSoak;
-  process.exit((await run(options)) ? 0 : 1);
+  const { memoryTest } = options;
+  const run = memoryTest ? runMemorySoak(memoryTest, options) : runSoak(options);
+  process.exit((await run) ? 0 : 1);
 }
 try {
   checkRequirements(parseOptions());

@@ -1,9 +1,9 @@
 // A load that never reuses a name, while the amount of live data stays constant.
-import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
-import { Resolver } from "node:dns/promises";
+import type { Resolver } from "node:dns/promises";
 import { CHANGE_MESSAGE_HEADER } from "../../../src/lib/util/net/change-message.ts";
 import type { ServerProcess } from "../../../test/support/server-process.ts";
+import { createResolver, findNothing, type MemoryLoad, sendJson } from "./agent-requests.ts";
 
 /** Objects are deleted this many rounds after their creation. */
 const LIFETIME_ROUNDS = 100;
@@ -13,7 +13,6 @@ const KEYS_PER_ROUND = 6;
 const INSTANCES_PER_ROUND = 4;
 const VALUE_BYTES = 256;
 const DURABLE_HISTORY_BYTES = 4 * 2 ** 20;
-const REQUEST_TIMEOUT_MS = 60_000;
 const RULES = 'key_prefix "" { policy = "write" }';
 
 interface Token {
@@ -21,10 +20,9 @@ interface Token {
   readonly SecretID: string;
 }
 
-/** Sends every request through one client agent. Any failure rejects. */
-export class Churn {
+export class Churn implements MemoryLoad {
   readonly #agent: ServerProcess;
-  readonly #resolver = new Resolver();
+  readonly #resolver: Resolver;
   /** The deletions that are due, by round. */
   readonly #cleanups = new Map<number, (() => Promise<unknown>)[]>();
   #round = 0;
@@ -32,11 +30,7 @@ export class Churn {
 
   constructor(agent: ServerProcess) {
     this.#agent = agent;
-    this.#resolver.setServers([`${agent.address}:8600`]);
-  }
-
-  get rounds(): number {
-    return this.#round;
+    this.#resolver = createResolver(agent);
   }
 
   async prepare(): Promise<void> {
@@ -44,7 +38,8 @@ export class Churn {
     await this.#send("PUT", "/v1/catalog/register", { Node: "external", Address: "127.0.0.2" });
   }
 
-  async runRound(): Promise<void> {
+  async runRound(round: number): Promise<void> {
+    this.#round = round;
     if (this.#round % SLOW_CHURN_ROUNDS === 0) {
       await this.#addWriter();
       await Promise.all([this.#addSession(), this.#addNode(), this.#addLocalService()]);
@@ -53,7 +48,6 @@ export class Churn {
     await this.#lookUp();
     for (const cleanUp of this.#cleanups.get(this.#round) ?? []) await cleanUp();
     this.#cleanups.delete(this.#round);
-    this.#round++;
   }
 
   async #addWriter(): Promise<void> {
@@ -116,15 +110,13 @@ export class Churn {
     await this.#send("PUT", "/v1/txn", [...listOperations("set", this.#round), ...deletes]);
   }
 
-  /** Looks up the new names, and names that never exist, whose answers no write invalidates. */
+  /** Looks up the new names, and names that never exist, once each. */
   async #lookUp(): Promise<void> {
     const round = this.#round;
-    const findNothing = (name: string): Promise<void> =>
-      assert.rejects(this.#resolver.resolve4(name), { code: "ENOTFOUND" });
     await Promise.all([
       this.#resolver.resolveSrv(`web-${round}.service.consul`),
-      findNothing(`missing-${round}.service.consul`),
-      findNothing(`missing-${round}.node.consul`),
+      findNothing(this.#resolver, `missing-${round}.service.consul`),
+      findNothing(this.#resolver, `missing-${round}.node.consul`),
       this.#send("GET", `/v1/health/service/web-${round}?stale`),
       this.#send("GET", `/v1/health/service/absent-${round}?stale`),
     ]);
@@ -136,12 +128,7 @@ export class Churn {
     this.#cleanups.set(dueRound, [...cleanups, () => this.#send(method, path, body)]);
   }
 
-  async #send<Result>(method: string, path: string, body?: unknown, headers = {}): Promise<Result> {
-    const content = body === undefined ? {} : { body: JSON.stringify(body) };
-    const options = { ...content, headers, timeoutMs: REQUEST_TIMEOUT_MS };
-    const response = await this.#agent.api.request(method, path, options);
-    const text = response.body.toString();
-    assert.equal(response.status, 200, `${method} ${path}: ${text}`);
-    return JSON.parse(text || "null");
+  #send<Result>(method: string, path: string, body?: unknown, headers = {}): Promise<Result> {
+    return sendJson(this.#agent, [method, path, body], headers);
   }
 }

@@ -9,7 +9,9 @@ import { sleep, until } from "../../../test/support/until.ts";
 import { measureGrowth } from "../growth.ts";
 import type { SoakOptions } from "../run.ts";
 import { measureBytes } from "../usage.ts";
+import type { MemoryLoad } from "./agent-requests.ts";
 import { Churn } from "./churn.ts";
+import { createLookups } from "./lookups.ts";
 
 const MIB = 2 ** 20;
 const SAMPLE_INTERVAL_MS = 30_000;
@@ -18,11 +20,24 @@ const CLIENT_ADDRESS = "127.0.0.11";
 const TOKEN = randomUUID();
 const PROBE = new URL("heap-probe.mjs", import.meta.url);
 const HEAP_TOLERANCE = 1.02;
-/** Tombstones last 15 minutes, and so fill before the median of this duration's middle third. */
-const MIN_JUDGED_MINUTES = 32;
 
-/** Runs the churn, prints its samples and verdict, and returns whether it passed. */
-export async function runMemorySoak(options: SoakOptions): Promise<boolean> {
+export interface MemoryTest {
+  /** The shortest run whose histories are full at the median of its middle third. */
+  readonly minMinutes: number;
+  readonly createLoad: (client: ServerProcess) => MemoryLoad;
+}
+
+export const MEMORY_TESTS: ReadonlyMap<string, MemoryTest> = new Map([
+  // The records of deleted keys stay for 15 minutes, and the client's answers fill in 20.
+  ["churn", { minMinutes: 45, createLoad: (client): MemoryLoad => new Churn(client) }],
+  ["lookups", { minMinutes: 18, createLoad: createLookups }],
+]);
+
+/** Runs a load, prints its samples and verdict, and returns whether it passed. */
+export async function runMemorySoak(
+  { minMinutes, createLoad }: MemoryTest,
+  options: SoakOptions,
+): Promise<boolean> {
   const directory = mkdtempSync(join(tmpdir(), "kvorum-soak-"));
   console.log(`Logs and data stay in ${directory}`);
   const server = startAgent(options.program, directory, "server");
@@ -30,14 +45,14 @@ export async function runMemorySoak(options: SoakOptions): Promise<boolean> {
   try {
     await client.waitForHttp();
     await until("the client has joined", () => client.api.json("GET", "/v1/catalog/node/client"));
-    const diskSamples = await runChurn(server, client, options);
+    const diskSamples = await runLoad(createLoad(client), { server, client }, options);
     const results = [
       judge("server's live heap", readHeapSamples(server), 1, HEAP_TOLERANCE),
       judge("client's live heap", readHeapSamples(client), 1, HEAP_TOLERANCE),
       judge("server's data directory", diskSamples, 8),
     ];
-    if (options.durationMs < MIN_JUDGED_MINUTES * 60_000)
-      throw new Error(`Histories are still filling. Run for ${MIN_JUDGED_MINUTES} minutes or more`);
+    if (options.durationMs < minMinutes * 60_000)
+      throw new Error(`Histories are still filling. Run for ${minMinutes} minutes or more`);
     if (results.includes(false)) throw new Error("A resource keeps growing");
     console.log("PASSED");
     return true;
@@ -72,23 +87,23 @@ function startAgent(program: string, parent: string, name: "server" | "client"):
 }
 
 /** Returns the sizes of the server's data directory in MiB. */
-async function runChurn(
-  server: ServerProcess,
-  client: ServerProcess,
+async function runLoad(
+  load: MemoryLoad,
+  { server, client }: Readonly<Record<"server" | "client", ServerProcess>>,
   { durationMs, rate }: SoakOptions,
 ): Promise<number[]> {
-  const churn = new Churn(client);
-  await churn.prepare();
+  await load.prepare();
+  let rounds = 0;
   const diskSamples: number[] = [];
   const startedAt = performance.now();
   for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs = performance.now() - startedAt) {
-    await churn.runRound();
-    await sleep(Math.max(0, startedAt + (churn.rounds * 1000) / rate - performance.now()));
+    await load.runRound(rounds++);
+    await sleep(Math.max(0, startedAt + (rounds * 1000) / rate - performance.now()));
     if (elapsedMs < (diskSamples.length + 1) * SAMPLE_INTERVAL_MS) continue;
     const diskMib = measureBytes(server.dataDirectory) / MIB;
     diskSamples.push(diskMib);
     const heaps = [server, client].map((agent) => readHeapSamples(agent).at(-1)?.toFixed(1));
-    const progress = `${(elapsedMs / 60_000).toFixed(1)} min, ${churn.rounds} rounds`;
+    const progress = `${(elapsedMs / 60_000).toFixed(1)} min, ${rounds} rounds`;
     console.log(`${progress} | live heap MiB ${heaps.join(" ")} | disk MiB ${diskMib.toFixed(1)}`);
   }
   return diskSamples;

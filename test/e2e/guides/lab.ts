@@ -78,6 +78,12 @@ export class Lab implements AsyncDisposable {
     return this.#token;
   }
 
+  /** Makes all machines' shells use an ACL token. */
+  async exportToken(token: string): Promise<void> {
+    this.#token = token;
+    for (const machine of this.machines) await machine.run(`export KVORUM_HTTP_TOKEN=${token}`);
+  }
+
   async boot(): Promise<void> {
     await Promise.all(this.machines.map((machine) => machine.boot()));
   }

@@ -118,6 +118,11 @@ export class AuthorizerFactory {
     return new LayeredAuthorizer(policies, defaultPolicy, { accessorId, tokenName, needsHost });
   }
 
+  /** Frees the compiled form of rules that no policy has any more. */
+  forget(rules: string): void {
+    this.#policies.delete(rules);
+  }
+
   /** Reports whether `create` would compile so many rules that `precompile` should run first. */
   needsPrecompiling(rules: readonly string[]): boolean {
     let chars = 0;

@@ -11,7 +11,7 @@ const MAX_TOTAL_CHARS = 8 * 1024 * 1024;
 
 /**
  * Compiles large policies in the background, in time slices, so that a token's first
- * request rarely waits for them.
+ * request rarely waits for them. Also frees the compiled form of deleted and edited policies.
  */
 export function startPolicyPrecompiler(
   state: Pick<StateStore, "acl">,
@@ -19,13 +19,18 @@ export function startPolicyPrecompiler(
   clock: Clock,
 ): Disposable {
   const compiled = new WeakSet<AclPolicyRow>();
+  let knownRules: ReadonlySet<string> = new Set();
   let pending: Disposable | undefined;
 
   function scanPolicies(): void {
     const watch = new WatchSet();
     const queue: AclPolicyRow[] = [];
     let totalChars = 0;
-    for (const policy of state.acl.list("aclPolicies", watch).value) {
+    const policies = state.acl.list("aclPolicies", watch).value;
+    const currentRules = new Set(policies.map(({ rules }) => rules));
+    for (const rules of knownRules) if (!currentRules.has(rules)) tokens.forget(rules);
+    knownRules = currentRules;
+    for (const policy of policies) {
       if (policy.rules.length < MIN_POLICY_CHARS) continue;
       totalChars += policy.rules.length;
       if (totalChars > MAX_TOTAL_CHARS) break;

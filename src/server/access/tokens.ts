@@ -130,6 +130,11 @@ export class TokenResolver {
     return expiresAt !== undefined && expiresAt <= this.#wall();
   }
 
+  /** See `AuthorizerFactory.forget`. */
+  forget(rules: string): void {
+    this.#authorizers.forget(rules);
+  }
+
   /** Compiles and caches policies before a request needs them, in short steps. */
   *precompile(rules: readonly string[]): Generator<void, void> {
     const { evictions } = this.#authorizers;

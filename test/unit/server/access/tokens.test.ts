@@ -54,6 +54,17 @@ describe("TokenResolver", () => {
     assert.deepEqual([countReaders("b/token 1"), tokens.compilations], [IDS.length, before]);
   });
 
+  it("frees the compiled form of rules that no policy has any more", () => {
+    const { state, tokens, countReaders } = setUp();
+    using _precompiler = startPolicyPrecompiler(state, tokens, new ManualClock());
+    for (const prefix of ["a/", "c/", "a/"]) {
+      applyAclChanges(state, [putPolicy("a", allowKeys(prefix))]);
+      state.applied(state.lastIndex);
+      assert.equal(countReaders(`${prefix}x`), IDS.length);
+    }
+    assert.equal(tokens.compilations, 4);
+  });
+
   it("prepares a token with many rules one policy at a time, and others at once", () => {
     const { state, tokens } = setUp();
     assert.equal(tokens.prepare("secret of token 1"), undefined);

@@ -7,8 +7,10 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { loadTlsOptions } from "../../src/cli/api-flags.ts";
+import { readAclFiles } from "../../src/cli/consul/acl/apply/read-files.ts";
 import { readContexts } from "../../src/cli/context/store.ts";
 import { readTextFile } from "../../src/cli/input.ts";
+import { loadTemplate } from "../../src/cli/template/source.ts";
 import { readKeyringFile } from "../../src/cluster/gossip/keyring.ts";
 import { readMasterKeys } from "../../src/cluster/storage/encryption/master-key.ts";
 import { readPeersFile } from "../../src/cluster/storage/peers-file.ts";
@@ -121,6 +123,22 @@ const READERS: readonly Reader[] = [
     what: "a command's input",
     text: "a\nb\n",
     read: (content) => readTextFile(save("input", content)),
+  },
+  {
+    source: "src/cli/template/source.ts",
+    what: "a template",
+    text: 'café {{ key "a" }}',
+    read: (content) => loadTemplate(save("a.ctmpl", content)),
+  },
+  {
+    source: "src/cli/consul/acl/apply/read-files.ts",
+    what: "a directory of ACL rules",
+    text: 'key "café" { policy = "read" }\n',
+    read(content) {
+      mkdirSync(join(directory, "acl"), { recursive: true });
+      save("acl/team.hcl", content);
+      return readAclFiles(join(directory, "acl"), assert.fail);
+    },
   },
   {
     source: "src/cli/api-flags.ts",

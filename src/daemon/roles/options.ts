@@ -176,8 +176,8 @@ export interface HostAccessAuthorizer {
    * cluster events, and creating, joining or leaving a swarm. Rejects like `checkHost`.
    */
   checkSwarm(token: string, action: "events" | "membership" | "change"): Promise<void>;
-  /** Returns a token's accessor ID, or an empty string if it cannot be resolved. */
-  accessorId(token: string): Promise<string>;
+  /** Returns a token's accessor ID and name, which are empty if it cannot be resolved. */
+  identify(token: string): Promise<{ readonly accessorId: string; readonly tokenName: string }>;
 }
 
 /**

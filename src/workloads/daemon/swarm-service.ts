@@ -36,7 +36,7 @@ export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
     withToken: (other) => createSwarmService(node, other),
     checkHost: async (access) => node.agent.access?.checkHost(token, access),
     checkSwarm: async (action) => node.agent.access?.checkSwarm(token, action),
-    accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
+    identify: async () => node.agent.access?.identify(token),
     request: async (request, onCancel) => {
       const base = backend();
       const cancellable = interceptCalls(base, (method, body, own) =>

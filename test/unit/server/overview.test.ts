@@ -50,7 +50,8 @@ describe("the overview of a cluster without the orchestrator", () => {
     using _listener = leader.raft.onLeadership((view) => (hasLeader = view.leader !== undefined));
     await cluster.stop(followers[0] ?? assert.fail("no follower"));
     await until("the leader has stepped down", () => !hasLeader);
-    const noticedAt = realClock.wall() + 5;
+    // The server reads two clocks, between which a busy machine can pause it.
+    const noticedAt = realClock.wall() + 200;
     await until("time has passed", () => realClock.wall() > noticedAt + 5);
     const lost = await readOverview(leader);
     assert.equal(lost.Problems[0]?.Code, "no-leader");

@@ -163,14 +163,14 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
     });
   }
 
-  async accessorId(requestToken: string): Promise<string> {
+  async identify(requestToken: string): Promise<Pick<Authorizer, "accessorId" | "tokenName">> {
     try {
-      return (
-        requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken)
-      ).accessorId;
+      const { accessorId, tokenName } =
+        requestToken === "" ? await this.#resolveOwnToken() : await this.authorizer(requestToken);
+      return { accessorId, tokenName };
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      return "";
+      return { accessorId: "", tokenName: "" };
     }
   }
 

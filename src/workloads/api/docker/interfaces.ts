@@ -53,11 +53,8 @@ export interface SwarmNodeApi {
    * events, changing this node's membership, or changing the swarm.
    */
   checkSwarm?(action: "events" | "membership" | "change"): Promise<void>;
-  /**
-   * Returns the token's accessor ID for the audit log, or an empty string if the token is unknown.
-   * Absent if ACLs are disabled.
-   */
-  accessorId?(): Promise<string>;
+  /** Returns the token's accessor ID and name for the audit log, unless ACLs are disabled. */
+  identify?(): Promise<{ readonly accessorId: string; readonly tokenName: string } | undefined>;
   /** Forwards a cluster request to the leader. Called only on managers. */
   request(request: EngineRequest, onCancel?: (cancel: () => void) => void): Promise<EngineResponse>;
   /** Handles `POST /swarm/init`. The response body is the node ID. */

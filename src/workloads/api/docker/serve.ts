@@ -140,10 +140,10 @@ async function audit(
     socket.remoteAddress === undefined
       ? ""
       : formatAddress(socket.remoteAddress, socket.remotePort);
-  const accessorId = (await port.accessorId?.()) ?? "";
+  const caller = (await port.identify?.()) ?? { accessorId: "" };
   platform.audit({
     ...what,
-    accessorId,
+    ...caller,
     from,
     userAgent: headers["user-agent"] ?? "",
     host: headers.host ?? "",

@@ -75,8 +75,8 @@ describe("engine API under access control", () => {
       door.audited.length > 0 ? door.audited : undefined,
     );
     assert.deepEqual(
-      [record?.accessorId, record?.status, record?.path],
-      ["accessor of looks", 403, "/containers/create"],
+      [record?.accessorId, record?.tokenName, record?.status, record?.path],
+      ["accessor of looks", "name of looks", 403, "/containers/create"],
     );
   });
 

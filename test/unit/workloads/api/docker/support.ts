@@ -53,8 +53,8 @@ export class FakeSwarm implements SwarmNodeApi {
   withToken(token: string): SwarmNodeApi {
     return Object.assign(Object.create(this) as FakeSwarm, { token });
   }
-  async accessorId(): Promise<string> {
-    return `accessor of ${this.token}`;
+  async identify() {
+    return { accessorId: `accessor of ${this.token}`, tokenName: `name of ${this.token}` };
   }
   async checkHost(access: "read" | "write"): Promise<void> {
     const granted = this.tokens?.[this.token] ?? (this.tokens === undefined ? "write" : "deny");

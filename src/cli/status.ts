@@ -6,6 +6,7 @@ import {
   EMPTY_SERVER_TITLE,
   getProblemDefinition,
   type NodeNote,
+  type OverviewNode,
   type RepeatedWarning,
   type ReportedProblem,
   type SurveyedServer,
@@ -40,7 +41,7 @@ export const statusCommand: Command = {
     let ownWarnings: readonly RepeatedWarning[] = [];
     await withApiClient({ flags, terminal, errorPrefix: "UNKNOWN" }, async (client) => {
       const isJson = wantsJson(flags);
-      const options = { query: client.readQuery, timeoutMs: TIMEOUT_MS };
+      const options = { query: { ...client.readQuery, count: true }, timeoutMs: TIMEOUT_MS };
       const { body } = await client
         .ask("GET", "/v1/internal/ui/overview", options)
         .catch(async (error: unknown) => {
@@ -201,22 +202,34 @@ function formatCluster(overview: ClusterOverview): readonly string[] {
       ? "no leader, so this may be out of date"
       : `leader ${Quorum.Leader}, tolerates ${countOf(Quorum.FailureTolerance, "failure")}`;
   const counts = new Map<string, number>();
-  for (const { Status, Condition = Status } of Nodes)
-    counts.set(Condition, (counts.get(Condition) ?? 0) + 1);
+  for (const state of Nodes.map(describeNode)) counts.set(state, (counts.get(state) ?? 0) + 1);
   if (Totals.Nodes > Nodes.length) counts.set("more", Totals.Nodes - Nodes.length);
   const nodes = [...counts].map(([condition, count]) => `${count} ${condition}`).join(", ");
   // Only a leader marks nodes as down.
   const asOf = Quorum.Leader === "" ? " when there last was a leader" : "";
+  const services = formatServices(Totals);
   return [
     `Servers:  ${countOf(Quorum.Voters, "voter")}, ${leadership}`,
     ...(Nodes.length > 0 ? [`Nodes:    ${nodes}${asOf}`] : []),
-    // Only workloads are counted, so 0 would be wrong for a catalog with other services.
-    ...(Totals.Services > 0
-      ? [
-          `Services: ${Totals.Services}, with ${countOf(Totals.RunningTasks, "running task")}${asOf}`,
-        ]
-      : []),
+    ...(services === undefined ? [] : [`Services: ${services}${asOf}`]),
   ];
+}
+
+/** A node that is ready, but fails a check of its own, serves nothing through DNS. */
+function describeNode({ Status, Condition = Status, Checks }: OverviewNode): string {
+  if (Condition !== "ready" || Checks === undefined) return Condition;
+  return Checks === "maintenance" ? "in maintenance" : "with failing checks";
+}
+
+function formatServices({
+  AllServices,
+  Services,
+  RunningTasks,
+}: ClusterOverview["Totals"]): string | undefined {
+  const tasks = `with ${countOf(RunningTasks, "running task")}`;
+  if (AllServices !== undefined)
+    return Services > 0 ? `${AllServices}, ${tasks}` : `${AllServices}`;
+  return Services > 0 ? `${countOf(Services, "workload")}, ${tasks}` : undefined;
 }
 
 function countOf(count: number, noun: string): string {

@@ -15,6 +15,7 @@ export * from "./event.ts";
 export * from "./explanations.ts";
 export * from "./features.ts";
 export type * from "./gossip.ts";
+export * from "./health/check-assessment.ts";
 export * from "./health/check-output.ts";
 export * from "./health/maintenance.ts";
 export * from "./health/overdue-jobs.ts";

@@ -161,6 +161,7 @@ export interface JournalEventJson {
   readonly Accusers?: readonly string[];
   readonly Planned?: boolean;
   readonly Change?: string;
+  readonly CheckID?: string;
   readonly Name?: string;
   readonly Service?: string;
   readonly ServiceID?: string;

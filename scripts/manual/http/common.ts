@@ -44,6 +44,7 @@ export const HEADERS = {
   "X-Kvorum-Warning":
     "The change succeeded, but may not last: the node has a running agent that can undo it, a token will not survive a restart, or members that are down have missed a gossip key",
   "X-Kvorum-Missing-Permission": "With status 403: the permission that the token lacks",
+  "X-Kvorum-Outcome": "With status 500: `unknown` if a write may have taken effect",
 } as const;
 
 export type HeaderName = keyof typeof HEADERS;
@@ -66,4 +67,8 @@ export const READ_HEADERS: readonly HeaderName[] = [
   "X-Consul-Results-Filtered-By-ACLs",
 ];
 export const CACHE_HEADERS: readonly HeaderName[] = ["X-Cache", "Age"];
-export const ERROR_HEADERS: readonly HeaderName[] = ["Retry-After", "X-Kvorum-Missing-Permission"];
+export const ERROR_HEADERS: readonly HeaderName[] = [
+  "Retry-After",
+  "X-Kvorum-Missing-Permission",
+  "X-Kvorum-Outcome",
+];

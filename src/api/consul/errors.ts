@@ -1,4 +1,5 @@
 import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
+import { FAILURES } from "../../lib/util/failures.ts";
 import { emptyResponse, type RouteResponse, textResponse } from "./responses/route-response.ts";
 
 /** Maps each error code to its HTTP status. Consul responds with 500 to most errors. */
@@ -89,11 +90,13 @@ export function toErrorResponse(
     error instanceof ClientLimitError
       ? ["Retry-After", String(Math.ceil(error.waitMs / 1000))]
       : [];
+  const outcome = FAILURES[error.code].effect === "unknown" ? ["X-Kvorum-Outcome", "unknown"] : [];
   return {
     ...textResponse(HTTP_STATUS_BY_ERROR_CODE[error.code], error.message, [
       ...allow,
       ...missing,
       ...retryAfter,
+      ...outcome,
       ...headers,
     ]),
     errorCode: error.code,

@@ -70,6 +70,8 @@ interface OverviewTotals {
   readonly Nodes: number;
   /** Services of the orchestrator. */
   readonly Services: number;
+  /** Services of the catalog or the orchestrator, on request and while a leader commits writes. */
+  readonly AllServices?: number;
   readonly RunningTasks: number;
 }
 
@@ -210,6 +212,8 @@ export interface OverviewNode {
   /** The service ID of each external check that no agent runs, or "" for a check of the node. */
   readonly UncheckedServices?: readonly string[];
   readonly Condition: NodeCondition;
+  /** Set if a check of the node itself, other than its agent's liveness, does not pass. */
+  readonly Checks?: "critical" | "warning" | "maintenance";
   readonly Capacity: OverviewResources;
   readonly Reserved: OverviewResources;
   readonly TaskCount: number;

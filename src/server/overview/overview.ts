@@ -40,6 +40,7 @@ import { listCheckProblems } from "./check-problems.ts";
 import { omitJobsDuringOutages } from "./job-problems.ts";
 import { fetchClusterReport, listLeaderProblems } from "./leader-problems.ts";
 import { addNextStep } from "./next-step.ts";
+import { addNodeChecks } from "./node-checks.ts";
 import { adviseForRunningAgent, listNodeNotes } from "./node-notes.ts";
 import { presentSurvey } from "./server-table.ts";
 import {
@@ -247,7 +248,7 @@ async function inspectCluster(
   const { agents, unattended } = await slices.drive(
     listAgentNodes(context, view, { scheduled: scheduled.nodes, failing, canRead }),
   );
-  const unsorted = [...scheduled.nodes, ...agents];
+  const unsorted = await slices.drive(addNodeChecks([...scheduled.nodes, ...agents], failing));
   const absent = new Set(unsorted.filter(isAbsent).map(({ Name }) => Name));
   const storeProblems = listStoreProblems(context, evidence, absent);
   const nodes = await slices.drive(

@@ -14,7 +14,10 @@ export class ProblemStartTracker {
   /** Adds the ID and the earliest known start time to a problem. `now` is in Unix milliseconds. */
   identify(problem: ClusterProblem, now: number): ReportedProblem {
     const ID = getProblemId(problem);
-    const remembered = this.#starts.get(ID)?.since ?? now;
+    const known = this.#starts.get(ID);
+    // A leader has served in between if the outage began after it was last seen.
+    const hasRecurred = problem.Code === "no-leader" && (problem.Since ?? 0) > (known?.seenAt ?? 0);
+    const remembered = known === undefined || hasRecurred ? now : known.since;
     const Since = Math.round(Math.min(remembered, problem.Since ?? problem.At ?? now));
     this.#starts.set(ID, { since: Since, seenAt: now });
     const isDated = problem.Since !== undefined || problem.At !== undefined;

@@ -105,7 +105,7 @@ describe("an error", () => {
   it("of status says what to check if the agent reaches no server", async () => {
     const answer = "No known Consul servers";
     await using agent = await ScriptedAgent.start([
-      { request: "GET /v1/internal/ui/overview", status: 500, answer },
+      { request: "GET /v1/internal/ui/overview?count=", status: 500, answer },
     ]);
     assert.match((await kvorum(["status"], agent)).err, /kvorum members.*kvorum init/);
   });

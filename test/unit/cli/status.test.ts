@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { explain, suggestAgentStart, suggestRecovery } from "../../../src/model/index.ts";
 import { kvorum, type Outcome, ScriptedAgent } from "./support.ts";
 
-const OVERVIEW = "GET /v1/internal/ui/overview";
+const OVERVIEW = "GET /v1/internal/ui/overview?count=";
 const KINDS = "leader,election,member,suspicion,check,instance,deployment,scale,task,restore";
 const PROBLEM = {
   Code: "crash-loop",
@@ -36,6 +36,22 @@ async function run(
 }
 
 describe("status", () => {
+  it("counts the services of the catalog too, and does not call a failing node ready", async () => {
+    const answer = JSON.stringify({
+      ...JSON.parse(buildOverview([])),
+      Nodes: [
+        { Condition: "ready", Checks: "critical" },
+        { Condition: "ready", Checks: "maintenance" },
+      ],
+      Totals: { Problems: 0, Nodes: 2, Services: 2, AllServices: 2_005, RunningTasks: 3 },
+    });
+    const { out } = await run(["status"], { request: OVERVIEW, answer });
+    assert.match(
+      out,
+      /Nodes: +1 with failing checks, 1 in maintenance\nServices: 2005, with 3 running tasks/,
+    );
+  });
+
   it("gives no advice about tokens if a server without a leader knows no nodes", async () => {
     const answer = JSON.stringify({
       ...JSON.parse(buildOverview([{ ...PROBLEM, Code: "no-leader" }])),
@@ -191,7 +207,7 @@ describe("events", () => {
   });
 
   it("says when ACLs may have hidden all of them", async () => {
-    const partial = { request: OVERVIEW, answer: buildOverview([], true) };
+    const partial = { request: "GET /v1/internal/ui/overview", answer: buildOverview([], true) };
     const { err } = await run(["events"], { request, answer: "[]" }, partial);
     assert.match(err, /^ACLs may hide the results/);
   });

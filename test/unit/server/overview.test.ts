@@ -132,6 +132,26 @@ function createLeaderContext(state: object): ServerContext {
   } as unknown as ServerContext;
 }
 
+describe("the start of an outage", () => {
+  it("is that of the last loss of the leader, if another served in between", () => {
+    const tracker = new ProblemStartTracker();
+    const outage = {
+      Code: "no-leader",
+      Severity: "critical",
+      Service: "",
+      Node: "",
+      Message: "",
+      Count: 1,
+    } as const;
+    const getStart = (Since: number, now: number): number =>
+      tracker.identify({ ...outage, Since }, now).Since;
+    assert.deepEqual(
+      [getStart(1_000, 2_000), getStart(1_001, 3_000), getStart(9_000, 10_000)],
+      [1_000, 1_000, 9_000],
+    );
+  });
+});
+
 describe("the leader's problems", () => {
   it("make the overview partial for a caller that may not see them", async () => {
     const context = {

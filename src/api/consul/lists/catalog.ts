@@ -1,28 +1,36 @@
 import { TimeSlicer } from "../../../lib/platform/index.ts";
 import { appendToGroup } from "../../../lib/util/collections/maps.ts";
 import { bracketIpv6Host } from "../../../lib/util/net/bracket-ipv6.ts";
-import type {
-  CatalogNodeDetails,
-  InstanceWithChecks,
-  ReadMeta,
-  ReadOptions,
+import {
+  assessChecks,
+  type CatalogNodeDetails,
+  type Check,
+  type CheckAssessment,
+  type InstanceWithChecks,
+  type ReadMeta,
+  type ReadOptions,
 } from "../../../model/index.ts";
 import { CONDITION_STATUSES, type NodeCondition } from "../../../model/workload/index.ts";
 import { parseReadOptions, readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { selectListRows } from "../responses/list-response.ts";
 import type { RouteContext } from "../route.ts";
 import {
-  findWorstCheck,
+  describeHealth,
   forEachRow,
-  formatCheckReason,
   limitWait,
   readConditions,
+  toRowStatus,
   type UiListHandler,
   type UiListRow,
 } from "./row.ts";
 
-/** Lists the instances of the service named in the `under` query parameter. */
+/** A service has the state of the instance that most needs attention. */
+const STATE_ORDER = ["critical", "warning", "maintenance", "passing", "none"] as const;
+
+/** Lists the instances of the service in the parameter `under`, or of the node in `node`. */
 export const listInstanceRows: UiListHandler = async (call, context, add) => {
+  if (call.query.get("node") !== "") return listNodeInstanceRows(call, context, add);
   const instances = await readListFromBackend(call, context, "Health.ServiceNodes", {
     service: call.query.get("under"),
     connect: false,
@@ -35,7 +43,51 @@ export const listInstanceRows: UiListHandler = async (call, context, add) => {
   return instances.meta;
 };
 
-/** Lists one row per service, with the status of its worst check. */
+/** Lists the instances of a node, or the one whose ID is in the parameter `name`. */
+const listNodeInstanceRows: UiListHandler = async (call, context, add) => {
+  const { details, meta } = await readNode(call, context, call.query.get("node"));
+  if (details === undefined) return meta;
+  const id = call.query.get("name");
+  const getChecks = await groupChecks(context, details.checks);
+  await forEachRow(context, { value: details.services }, (service) => {
+    if (id === "" || service.id === id)
+      add(buildInstanceRow({ node: details.node, service, checks: getChecks(service.id) }));
+  });
+  return meta;
+};
+
+/** Reads one node, and joins the parts in which a large one arrives. */
+async function readNode(
+  call: HttpApiRequest,
+  context: RouteContext,
+  node: string,
+): Promise<{ readonly details: CatalogNodeDetails | undefined; readonly meta: ReadMeta }> {
+  const options = limitWait(parseReadOptions(call, context));
+  const read = await readListFromBackend(call, context, "Internal.Node", { node, options });
+  const parts: CatalogNodeDetails[] = [];
+  const rows = selectListRows(read, (part) => (part === undefined ? [] : [part]));
+  await forEachRow(context, rows, (part) => parts.push(part));
+  const details = parts[0] && {
+    ...parts[0],
+    services: parts.flatMap(({ services }) => services),
+    checks: parts.flatMap(({ checks }) => checks),
+  };
+  return { details, meta: read.meta };
+}
+
+/** Returns a function that selects an instance's checks from a node's, including the node's own. */
+async function groupChecks(
+  context: RouteContext,
+  checks: readonly Check[],
+): Promise<(serviceId: string) => readonly Check[]> {
+  const byInstance = new Map<string, Check[]>();
+  await forEachRow(context, { value: checks }, (check) =>
+    appendToGroup(byInstance, check.serviceId, check),
+  );
+  return (serviceId) => [...(byInstance.get("") ?? []), ...(byInstance.get(serviceId) ?? [])];
+}
+
+/** Lists one row per service, with the state of its worst instance. */
 export async function readCatalogServiceRows(
   call: HttpApiRequest,
   context: RouteContext,
@@ -56,19 +108,16 @@ export async function readCatalogServiceRows(
 }
 
 function serviceRow(name: string, instances: readonly InstanceWithChecks[]): UiListRow {
-  const checks =
-    instances.length === 1
-      ? (instances[0]?.checks ?? [])
-      : instances.flatMap((instance) => instance.checks);
-  const { status, check } = findWorstCheck(checks);
+  const assessments = instances.map(({ checks }) => assessChecks(checks));
+  const health = assessments.reduce((worst, each) =>
+    STATE_ORDER.indexOf(each.state) < STATE_ORDER.indexOf(worst.state) ? each : worst,
+  );
   const tags = (): string[] => [...new Set(instances.flatMap(({ service }) => service.tags ?? []))];
-  const countUnhealthy = (): number =>
-    instances.filter((instance) =>
-      ["critical", "warning"].includes(findWorstCheck(instance.checks).status),
-    ).length;
+  const count = (...states: readonly CheckAssessment["state"][]): number =>
+    assessments.filter(({ state }) => states.includes(state)).length;
   return {
     order: name,
-    status,
+    status: toRowStatus(health),
     search: () =>
       [
         name,
@@ -77,18 +126,23 @@ function serviceRow(name: string, instances: readonly InstanceWithChecks[]): UiL
       ].join("\n"),
     toJson: () => ({
       Name: name,
-      Status: status,
-      Reason: formatCheckReason(check),
+      ...describeHealth(health),
       Tags: tags().sort(),
       Instances: instances.length,
-      Sick: countUnhealthy(),
+      Sick: count("critical", "warning"),
+      ...(count("maintenance") > 0 && { InMaintenance: count("maintenance") }),
     }),
   };
 }
 
+/** Lists all nodes, or the one in the parameter `name`. */
 export const listNodeRows: UiListHandler = async (call, context, add) => {
   const options = limitWait(parseReadOptions(call, context));
-  const nodes = await readListFromBackend(call, context, "Internal.Nodes", { options });
+  const name = call.query.get("name");
+  const one = name === "" ? undefined : await readNode(call, context, name);
+  const nodes = one
+    ? { value: one.details ? [one.details] : [], meta: one.meta, more: undefined }
+    : await readListFromBackend(call, context, "Internal.Nodes", { options });
   using _ = nodes.more;
   const leader = await context.backend.call("Status.Leader", { datacenter: options.datacenter });
   const conditions = (await readConditions(call, context)).nodes;
@@ -107,28 +161,34 @@ function nodeRow(
   leader: string,
   condition: NodeCondition | undefined,
 ): UiListRow {
-  const worst = findWorstCheck(checks.filter(({ serviceId }) => serviceId === ""));
+  const health = assessChecks(checks.filter(({ serviceId }) => serviceId === ""));
   // A node that is ready or unchecked may still have a failing check of its own.
   const showsChecks =
-    condition === "ready" || (condition === "unchecked" && worst.check !== undefined);
+    condition === "ready" || (condition === "unchecked" && health.check !== undefined);
   const isSpecial = condition !== undefined && !showsChecks;
-  const status = isSpecial ? CONDITION_STATUSES[condition] : worst.status;
-  const check = condition === "restarting" ? undefined : worst.check;
-  const failing = checks.filter(
-    ({ serviceId, status }) => serviceId !== "" && status !== "passing",
-  );
+  const status = isSpecial ? CONDITION_STATUSES[condition] : toRowStatus(health);
+  const countUnhealthy = (): number => {
+    if (health.state === "maintenance") return 0;
+    if (health.check !== undefined) return services.length;
+    const byInstance = new Map<string, Check[]>();
+    for (const check of checks)
+      if (check.status !== "passing") appendToGroup(byInstance, check.serviceId, check);
+    return [...byInstance.values()].filter((own) => assessChecks(own).state !== "maintenance")
+      .length;
+  };
   return {
     order: node.node,
     status,
     search: () => `${node.node}\n${node.address}`,
     toJson: () => ({
       Name: node.node,
+      ...describeHealth(health),
       Status: status,
-      Reason: formatCheckReason(check),
+      ...(condition === "restarting" && { Reason: "" }),
       ...(condition && { Condition: condition }),
       Address: node.address,
       Services: services.length,
-      UnhealthyServices: new Set(failing.map(({ serviceId }) => serviceId)).size,
+      UnhealthyServices: countUnhealthy(),
       Leader: services.some(
         ({ id, port }) => id === "consul" && bracketIpv6Host(`${node.address}:${port}`) === leader,
       ),
@@ -137,7 +197,7 @@ function nodeRow(
 }
 
 function buildInstanceRow({ node, service, checks }: InstanceWithChecks): UiListRow {
-  const { status, check } = findWorstCheck(checks);
+  const health = assessChecks(checks);
   const host = service.address || node.address;
   const address = service.port === 0 ? host : bracketIpv6Host(`${host}:${service.port}`);
   const tags = service.tags ?? [];
@@ -145,15 +205,15 @@ function buildInstanceRow({ node, service, checks }: InstanceWithChecks): UiList
   const task = slot && serviceId ? `${service.service}.${slot === "0" ? node.node : slot}` : "";
   return {
     order: `${task || service.id}\n${node.node}`,
-    status,
-    search: () => [service.id, task, node.node, address, ...tags].join("\n"),
+    status: toRowStatus(health),
+    search: () => [service.id, task, service.service, node.node, address, ...tags].join("\n"),
     toJson: () => ({
       ID: service.id,
+      Service: service.service,
       ...(task !== "" && { Task: task }),
       Node: node.node,
       Address: address,
-      Status: status,
-      Reason: formatCheckReason(check),
+      ...describeHealth(health),
       Tags: [...tags],
     }),
   };

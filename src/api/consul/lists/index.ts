@@ -1,5 +1,6 @@
 import { WORKLOAD_UI_LISTS } from "../../../workloads/api/routes/lists/index.ts";
 import { listInstanceRows, listNodeRows } from "./catalog.ts";
+import { listDeletedKeyRows } from "./deleted-keys.ts";
 import { listKeyRows } from "./keys.ts";
 import type { UiListHandler } from "./row.ts";
 import { listServiceRows } from "./services.ts";
@@ -11,6 +12,7 @@ export const UI_LISTS: Readonly<Record<string, UiListHandler>> = {
   instances: listInstanceRows,
   nodes: listNodeRows,
   keys: listKeyRows,
+  "deleted-keys": listDeletedKeyRows,
   ...WORKLOAD_UI_LISTS,
 };
 

@@ -6,12 +6,13 @@ import { forEachRow, type UiListHandler, type UiListRow } from "./row.ts";
 const SEPARATOR = utf8ToByteString("/");
 
 /**
- * Lists the keys and subdirectories directly under a prefix. A search covers all keys below the
- * prefix.
+ * Lists the keys and subdirectories directly under a prefix. A search, and the parameter `recurse`,
+ * cover all keys below the prefix.
  */
 export const listKeyRows: UiListHandler = async (call, context, add) => {
   const under = call.query.get("under");
-  const separator = call.query.get("search") === "" ? SEPARATOR : EMPTY_BYTES;
+  const isRecursive = call.query.get("search") !== "" || call.query.has("recurse");
+  const separator = isRecursive ? EMPTY_BYTES : SEPARATOR;
   const keys = await readListFromBackend(call, context, "KV.Keys", {
     prefix: utf8ToByteString(under),
     separator,

@@ -3,7 +3,7 @@ import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
 import type { UiListRow } from "./row.ts";
 
 export interface UiPageOptions {
-  /** Lowercase words that each row must contain. */
+  /** Lowercase words that each row must contain. One in quotation marks must be a whole field. */
   readonly words: readonly string[];
   readonly status: string;
   readonly byName: boolean;
@@ -18,7 +18,7 @@ export class UiPageBuilder {
   readonly #options: UiPageOptions;
   readonly #counts = { critical: 0, warning: 0, passing: 0, none: 0 };
   /** The rows that have yet to be sorted. */
-  readonly #unsorted: UiListRow[] = [];
+  readonly #unsorted: { readonly row: UiListRow; readonly rank: number }[] = [];
   /** For each section of a list that arrives in order, the rows up to the end of the page. */
   readonly #sections: readonly [UiListRow[], UiListRow[]] = [[], []];
   #total = 0;
@@ -31,11 +31,12 @@ export class UiPageBuilder {
   readonly add = (row: UiListRow): void => {
     const { words, status, offset, limit } = this.#options;
     this.#total += 1;
-    if (words.length > 0 && !hasAll(row.search(), words)) return;
+    const rank = words.length === 0 ? 0 : rankMatch(row.search(), words);
+    if (rank === undefined) return;
     this.#counts[row.status] += 1;
     if (status !== "" && row.status !== status) return;
     this.#found += 1;
-    if (row.section === undefined) this.#unsorted.push(row);
+    if (row.section === undefined) this.#unsorted.push({ row, rank });
     else if (this.#sections[row.section].length < offset + limit)
       this.#sections[row.section].push(row);
   };
@@ -46,16 +47,28 @@ export class UiPageBuilder {
     const sorted = yield* sortInSteps(
       this.#unsorted,
       (a, b) =>
-        (byName ? 0 : STATUS_RANKS[a.status] - STATUS_RANKS[b.status]) ||
-        compareStrings(a.order, b.order),
+        (byName ? 0 : STATUS_RANKS[a.row.status] - STATUS_RANKS[b.row.status]) ||
+        a.rank - b.rank ||
+        compareStrings(a.row.order, b.row.order),
     );
-    const page = sorted.concat(...this.#sections).slice(offset, offset + limit);
+    const page = sorted
+      .slice(0, offset + limit)
+      .map(({ row }) => row)
+      .concat(...this.#sections)
+      .slice(offset, offset + limit);
     const Rows = page.map((row) => row.toJson());
     return { Total: this.#total, Found: this.#found, Counts: this.#counts, Rows };
   }
 }
 
-function hasAll(text: string, words: readonly string[]): boolean {
-  const folded = text.toLowerCase();
-  return words.every((word) => folded.includes(word));
+/**
+ * Ranks a row by its name: 0 if that is the search, 1 if it starts with it, 2 if it contains it, and
+ * 3 if the words are in other fields. Returns `undefined` unless the row has all words.
+ */
+function rankMatch(fields: string, words: readonly string[]): number | undefined {
+  const folded = `\n${fields.toLowerCase()}\n`;
+  if (!words.every((word) => folded.includes(word.replace(/^"|"$/g, "\n")))) return undefined;
+  const name = folded.slice(1, folded.indexOf("\n", 1));
+  const search = words.join(" ").replaceAll('"', "");
+  return [name === search, name.startsWith(search), name.includes(search), true].indexOf(true);
 }

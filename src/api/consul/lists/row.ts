@@ -1,7 +1,7 @@
 import { ignoreOperationalError } from "../../../lib/util/errors.ts";
-import type { JsonValue } from "../../../lib/util/json.ts";
+import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 import type {
-  Check,
+  CheckAssessment,
   ClusterOverview,
   Explanation,
   ReadMeta,
@@ -16,6 +16,7 @@ import { withWorkloadAccess } from "../workload-access.ts";
 
 /** A condition can change without a write to the table that a list watches. */
 const MAX_CONDITION_WAIT_MS = 10_000;
+const MAX_REASON_LENGTH = 300;
 
 export type UiRowHealthStatus = "critical" | "warning" | "passing" | "none";
 
@@ -31,6 +32,7 @@ export interface UiListRow {
    */
   readonly section?: 0 | 1;
   readonly status: UiRowHealthStatus;
+  /** Returns the searchable fields, one per line. The first is the name. */
   readonly search: () => string;
   readonly toJson: () => JsonValue;
 }
@@ -58,25 +60,23 @@ export function toJsonValue(explanation: Explanation): JsonValue {
   return explanation as unknown as JsonValue;
 }
 
-/** Returns the worst status and the check that has it. An unknown status counts as critical. */
-export function findWorstCheck(checks: readonly Check[]): {
-  readonly status: UiRowHealthStatus;
-  readonly check: Check | undefined;
-} {
-  let warning: Check | undefined;
-  for (const check of checks) {
-    if (check.status === "warning") warning ??= check;
-    else if (check.status !== "passing") return { status: "critical", check };
-  }
-  if (warning !== undefined) return { status: "warning", check: warning };
-  return { status: checks.length === 0 ? "none" : "passing", check: undefined };
+/** Maintenance needs no repair, but is listed before what is healthy. */
+export function toRowStatus({ state }: CheckAssessment): UiRowHealthStatus {
+  return state === "maintenance" ? "warning" : state;
 }
 
-/** Formats a failing check as its name and the first line of its output. */
-export function formatCheckReason(check: Check | undefined): string {
-  if (check === undefined) return "";
-  const output = check.output.trimStart().split("\n", 1)[0]?.slice(0, 300) ?? "";
-  return output === "" ? check.name : `${check.name}: ${output}`;
+/** Returns the fields `Status`, `Reason` and `Maintenance` of an instance, a service or a node. */
+export function describeHealth(health: CheckAssessment): JsonObject {
+  const { state, check } = health;
+  const Status = toRowStatus(health);
+  if (state === "maintenance")
+    return { Status, Reason: getFirstLine(check?.notes ?? ""), Maintenance: true };
+  const output = getFirstLine(check?.output ?? "");
+  return { Status, Reason: [check?.name, output].filter(Boolean).join(": ") };
+}
+
+function getFirstLine(text: string): string {
+  return text.trimStart().split("\n", 1)[0]?.slice(0, MAX_REASON_LENGTH) ?? "";
 }
 
 interface Conditions {

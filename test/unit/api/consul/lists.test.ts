@@ -120,6 +120,34 @@ describe("web UI lists", () => {
     assert.deepEqual([Total, Rows.map(({ Reason }) => Reason)], [2, ["HTTP: refused"]]);
   });
 
+  it("rank matches of the name before they cut, and match a quoted word only whole", async () => {
+    const value = ["a-eu", "b", "eu-west", "eu"].map((name) => instance(name, "passing"));
+    const { port } = await start({ "Internal.Services": () => ({ value, meta: META }) });
+    const names = async (query: string): Promise<unknown[]> =>
+      (await page(port, `services?${query}`)).Rows.map(({ Name }) => Name);
+    assert.deepEqual(await names("search=eu&sort=name&limit=3"), ["eu", "eu-west", "a-eu"]);
+    assert.deepEqual(await names("search=%22eu-west%22"), ["eu-west"]);
+    assert.deepEqual(await names("search=%22west%22"), []);
+  });
+
+  it("give the instances of a node its failing check, or its maintenance", async () => {
+    const { service, checks } = instance("a", "passing");
+    const readRows = async (own: Partial<Check>): Promise<unknown[]> => {
+      const all = [...checks, { serviceId: "", status: "critical", output: "", ...own } as Check];
+      const node = { ...NODE, createIndex: 1, modifyIndex: 1 };
+      const value = { node, services: [service], checks: all };
+      const { port } = await start({ "Internal.Node": () => ({ value, meta: META }) });
+      const { Rows } = await page(port, "instances?node=n1");
+      return Rows.map(({ Status, Reason, Maintenance }) => [Status, Reason, Maintenance]);
+    };
+    assert.deepEqual(await readRows({ checkId: "disk", name: "disk" }), [
+      ["critical", "disk", undefined],
+    ]);
+    assert.deepEqual(await readRows({ checkId: "_node_maintenance", notes: "new disk" }), [
+      ["warning", "new disk", true],
+    ]);
+  });
+
   it("list one key directory with subdirectories first, and search recursively", async () => {
     const { port } = await start(script);
     assert.deepEqual(

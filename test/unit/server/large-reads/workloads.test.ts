@@ -31,6 +31,8 @@ const KEYS = 12_000;
 /** A request to each UI list, and the total that it reports. */
 const UI_SAMPLES: Readonly<Record<string, readonly [query: string, total: number]>> = {
   keys: ["search=k/0", KEYS],
+  // The pages of the history are covered by `routes.test.ts`.
+  "deleted-keys": ["under=k/", 0],
   tasks: ["sort=name", ROWS],
   deployments: ["search=web", ROWS],
   kubernetes: ["kind=ConfigMap", ROWS + 1],

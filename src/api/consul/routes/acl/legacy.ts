@@ -189,7 +189,9 @@ export const legacyAclRoutes: readonly Route[] = [
     path: "/v1/internal/acl/authorize",
     description: "Check the permissions of the request's token",
     parameters: [],
-    body: createJsonBodyRule("A list of Resource, Segment, Access"),
+    body: createJsonBodyRule(
+      "A list of Resource, Segment, Access. For keys, the Access `write-prefix` covers all that start with Segment",
+    ),
     responses: { 200: "The same list, each with Allow" },
     isAudited: false,
     async handle(call, context) {
@@ -223,6 +225,8 @@ function isAllowed(
   authorizer: Authorizer,
   { resource, segment, access }: AuthorizationRequest,
 ): boolean {
+  if (access === "write-prefix" && resource === "key")
+    return authorizer.allowsWriteUnder(utf8ToByteString(segment));
   if (access !== "read" && access !== "write" && access !== "list")
     throw new BadRequestError(`Invalid access level: "${access}"`);
   switch (resource) {

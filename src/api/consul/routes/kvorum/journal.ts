@@ -61,6 +61,7 @@ export const journalRoutes: readonly Route[] = [
       ),
       queryParam("instances", "presence", "Adds `instance` to `kind` if the servers support it"),
       queryParam("service", "text", "Only events about this service"),
+      queryParam("node", "text", "Only events about this node. Not with `follow`"),
       queryParam("key", "text", "Only writes to keys with this prefix"),
       queryParam(
         "values",
@@ -90,15 +91,17 @@ export const journalRoutes: readonly Route[] = [
       const follows =
         call.query.has("follow") || call.header("accept").includes("text/event-stream");
       const resumes = follows && (request.journal !== "" || request.after > 0);
-      const limit = resumes ? JOURNAL_FOLLOW_PAGE_SIZE : request.limit;
+      const node = call.query.get("node");
+      if (follows && node !== "") throw createBadRequestError("node cannot be used with follow");
+      const limit = resumes || node !== "" ? JOURNAL_FOLLOW_PAGE_SIZE : request.limit;
       const { first, workloads } = await withWorkloadAccess(call, context, async (workloads) => ({
         first: await context.backend.call("Journal.Read", { ...request, limit, workloads }),
         workloads,
       }));
-      if (!follows)
-        return jsonResponse(
-          writeJson(first.events.map((event) => toEventJson(event, first.journal))),
-        );
+      if (!follows) {
+        const events = node === "" ? first.events : selectNodeEvents(first, node, request.limit);
+        return jsonResponse(writeJson(events.map((event) => toEventJson(event, first.journal))));
+      }
       return bytesResponse(
         "text/event-stream; charset=utf-8",
         streamJournal(context, { ...request, workloads }, first),
@@ -107,6 +110,16 @@ export const journalRoutes: readonly Route[] = [
     },
   },
 ];
+
+/** Returns the last `limit` events about a node. */
+function selectNodeEvents(
+  { events }: JournalPage,
+  node: string,
+  limit: number,
+): readonly JournalEvent[] {
+  const own = events.filter(({ what }) => "node" in what && what.node === node);
+  return own.slice(Math.max(0, own.length - limit));
+}
 
 /** Reports whether `http_config.block_endpoints` keeps this agent from serving a key. */
 function isKeyBlocked({ config }: RouteContext, key: string): boolean {

@@ -30,7 +30,11 @@ export const uiListRoutes: readonly Route[] = [
     description: "Search, sort and paginate a list for the web UI",
     parameters: [
       pathParam("of", Object.keys(UI_LISTS).join(", ")),
-      queryParam("search", "text", "Words that each row must contain, ignoring case"),
+      queryParam(
+        "search",
+        "text",
+        "Words that each row must contain, ignoring case. A word in double quotes must be a whole field",
+      ),
       queryParam("application", "text", "For services, the ID of their application"),
       queryParam(
         "status",
@@ -40,14 +44,23 @@ export const uiListRoutes: readonly Route[] = [
       queryParam(
         "under",
         "text",
-        "For keys, the directory to list. For instances and tasks, the service name",
+        "For keys and deleted-keys, the directory to list. For instances and tasks, the service name",
       ),
       queryParam("values", "presence", "For keys, add the Size and a Preview of each value"),
-      queryParam("node", "text", "For tasks and volumes, the node's name"),
-      queryParam("name", "text", "The exact name of a volume, host, secret, config or network"),
+      queryParam("recurse", "presence", "For keys, list those of subdirectories too"),
+      queryParam("node", "text", "For instances, tasks and volumes, the node's name"),
+      queryParam(
+        "name",
+        "text",
+        "The exact name of a node, instance on `node`, volume, host, secret, config or network",
+      ),
       queryParam("namespace", "text", "For those and Kubernetes objects, the namespace or project"),
       queryParam("kind", "text", "For kubernetes, a name from the list of kinds"),
-      queryParam("sort", "text", "status (default, worst first) or name"),
+      queryParam(
+        "sort",
+        "text",
+        "status (default, worst first) or name. Better matches of the name come first",
+      ),
       queryParam("offset", "integer", "Number of rows to skip"),
       queryParam(
         "limit",

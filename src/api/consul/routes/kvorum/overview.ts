@@ -1,6 +1,10 @@
 import { createHash } from "node:crypto";
 import { crashOnBug } from "../../../../lib/util/assert.ts";
-import { KvorumError, UNCHECKED_TOKEN_DETAIL } from "../../../../lib/util/errors.ts";
+import {
+  ignoreOperationalError,
+  KvorumError,
+  UNCHECKED_TOKEN_DETAIL,
+} from "../../../../lib/util/errors.ts";
 import {
   ANONYMOUS_SECRET,
   type ClusterOverview,
@@ -8,6 +12,7 @@ import {
   MAX_WARNINGS_PER_AGENT,
   type RepeatedWarning,
 } from "../../../../model/index.ts";
+import { listServiceRows } from "../../lists/services.ts";
 import { parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse } from "../../responses/route-response.ts";
@@ -24,6 +29,7 @@ export const overviewRoutes: readonly Route[] = [
     parameters: [
       queryParam("service", "text", "Only this service's problems and rollout, and no nodes"),
       queryParam("conditions", "presence", "Add the state of every service and node"),
+      queryParam("count", "presence", "Add Totals.AllServices, which reads the whole catalog"),
       queryParam("dc", "text", "The datacenter. Defaults to the agent's"),
       queryParam("token", "text", "The ACL token. Only objects that it can read are returned"),
     ],
@@ -32,7 +38,8 @@ export const overviewRoutes: readonly Route[] = [
     },
     async handle(call, context) {
       const hasConditions = call.query.has("conditions");
-      const overview = await readOverview(call, context, hasConditions);
+      const read = await readOverview(call, context, hasConditions);
+      const overview = call.query.has("count") ? await addServiceCount(read, call, context) : read;
       const isOwnCluster = ["", context.config.datacenter].includes(call.query.get("dc"));
       const showsEvidence = isOwnCluster && !hasConditions && call.query.get("service") === "";
       return jsonResponse(
@@ -79,6 +86,20 @@ export const overviewRoutes: readonly Route[] = [
     },
   },
 ];
+
+/** Adds the number of rows in the UI's list of services, unless reading it would wait for a leader. */
+async function addServiceCount(
+  overview: ClusterOverview,
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<ClusterOverview> {
+  if (overview.Quorum.Leader === "" || overview.Survey !== undefined) return overview;
+  let AllServices = 0;
+  const meta = await listServiceRows(call, context, () => AllServices++).catch(
+    ignoreOperationalError,
+  );
+  return meta ? { ...overview, Totals: { ...overview.Totals, AllServices } } : overview;
+}
 
 /** Adds this agent's warnings, which the servers lack if they refuse its reports. */
 async function addOwnWarnings(

@@ -13,7 +13,7 @@ export const listApplicationRows: UiListHandler = async (call, context, add) => 
     add({
       order: ID.split("/").reverse().join(" "),
       status: Condition === null ? "none" : CONDITION_STATUSES[Condition],
-      search: () => ID,
+      search: () => `${ID.split("/").at(-1)}\n${ID}`,
       toJson: () => ({ ...row, Examples: [...Examples] }),
     });
   });

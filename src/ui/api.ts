@@ -1,4 +1,3 @@
-import { useEffect, useState } from "preact/hooks";
 import { buildApiUrl, knownDatacenters, LOCAL_DATACENTER, parseRoute } from "./router.ts";
 import { t } from "./text.ts";
 
@@ -16,11 +15,34 @@ export class ResponseError extends Error {
   override readonly name = "ResponseError";
   readonly status: number;
   readonly body: string;
-  constructor(status: number, text: string) {
-    super(parseErrorMessage(text) || t("answeredWith", { status: String(status) }));
+  readonly headers: Headers;
+  constructor(status: number, text: string, headers = new Headers()) {
+    const fallback = status === 429 ? "rateLimited" : "answeredWith";
+    super(parseErrorMessage(text) || t(fallback, { status: String(status) }));
     this.status = status;
     this.body = text;
+    this.headers = headers;
   }
+}
+
+/** The agent's response did not arrive, or arrived only in part. */
+class UnreachableError extends Error {
+  override readonly name = "UnreachableError";
+  constructor(cause: unknown) {
+    super(t("notReached"), { cause });
+  }
+}
+
+function throwUnreachable(cause: unknown): never {
+  throw new UnreachableError(cause);
+}
+
+export function hasStatus(error: unknown, ...statuses: readonly number[]): boolean {
+  return error instanceof ResponseError && statuses.includes(error.status);
+}
+
+export function getErrorMessage(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
 /**
@@ -38,7 +60,7 @@ function parseErrorMessage(text: string): string {
 
 export interface JsonResponse<T> {
   readonly value: T;
-  readonly index: string;
+  readonly headers: Headers;
 }
 interface RequestOptions {
   readonly method?: string;
@@ -50,8 +72,8 @@ interface RequestOptions {
 }
 
 /**
- * Sends a request with this tab's token. Rejects with `ResponseError`, or with the browser's own
- * error if the agent is unreachable.
+ * Sends a request with this tab's token. Rejects with `ResponseError` or `UnreachableError`. To
+ * change something, use `sendChange`.
  */
 export async function sendRequest(
   path: string,
@@ -62,16 +84,19 @@ export async function sendRequest(
     method,
     headers: { ...(token === "" ? {} : { "X-Consul-Token": token }), ...headers },
     ...options,
-  });
-  // The autopilot health endpoint returns 429 with a valid body when a server is unhealthy.
-  if (!response.ok && response.status !== 429)
-    throw new ResponseError(response.status, await response.text());
-  return response;
+  }).catch(throwUnreachable);
+  if (response.ok) return response;
+  const text = await response.text().catch(throwUnreachable);
+  throw new ResponseError(response.status, text, response.headers);
 }
 
-/** The endpoints that the agent forwards to the datacenter in their `dc` parameter. */
-const FORWARDED_PATHS =
-  /^v1\/(kv|session|catalog|health|status|acl|internal\/ui\/(node|list\/(services|nodes|keys)))\b/;
+/** The endpoints of the store. They accept the parameters `dc` and `stale`. */
+export const STORE_PATHS =
+  /^v1\/(kv|session|catalog|health|status|acl|internal\/ui\/(node|list\/(services|instances|nodes|keys|deleted-keys)))\b/;
+
+export function addParameter(path: string, parameter: string): string {
+  return `${path}${path.includes("?") ? "&" : "?"}${parameter}`;
+}
 
 /**
  * Adds the `dc` parameter if the page's URL names a remote datacenter. Throws `ResponseError` if
@@ -80,9 +105,9 @@ const FORWARDED_PATHS =
 function addDatacenter(path: string): string {
   const { datacenter: name } = parseRoute(location);
   if (name === LOCAL_DATACENTER) return path;
-  if (!FORWARDED_PATHS.test(path))
+  if (!STORE_PATHS.test(path))
     throw new ResponseError(501, t("localDatacenterOnly", { local: LOCAL_DATACENTER, name }));
-  return `${path}${path.includes("?") ? "&" : "?"}dc=${encodeURIComponent(name)}`;
+  return addParameter(path, `dc=${encodeURIComponent(name)}`);
 }
 
 /** Loads the names of the other datacenters if the page's URL may refer to one. */
@@ -98,11 +123,11 @@ export async function fetchJson<T>(
   options: RequestOptions = {},
 ): Promise<JsonResponse<T>> {
   const response = await sendRequest(path, options);
-  const body = await response.text();
+  const body = await response.text().catch(throwUnreachable);
   const text = path.startsWith("v1/kv") ? quoteFlags(body) : body;
   return {
     value: (text === "" ? undefined : JSON.parse(text)) as T,
-    index: response.headers.get("X-Consul-Index") ?? "",
+    headers: response.headers,
   };
 }
 
@@ -111,51 +136,11 @@ function quoteFlags(json: string): string {
   return json.replace(/"Flags":\s*(\d+)/g, '"Flags":"$1"');
 }
 
-/** Sends a write request with a JSON body and returns the decoded response. */
-export async function sendJson<T>(
-  method: "PUT" | "POST" | "DELETE",
+/** Sends a request that changes nothing, although it is no `GET`. A dry run is one example. */
+export async function sendQuery<T>(
+  method: "PUT" | "POST",
   path: string,
-  body?: unknown,
+  body?: object,
 ): Promise<T> {
-  return (
-    await fetchJson<T>(path, {
-      method,
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    })
-  ).value;
-}
-
-/**
- * Hook for running a write from a button. Returns the runner and the latest error message. A string
- * returned by `task` is treated as an error message.
- */
-export function useMutation(): readonly [
-  run: (task: () => Promise<string | undefined>) => void,
-  error: string,
-] {
-  const [errorMessage, setErrorMessage] = useState("");
-  const run = (task: () => Promise<string | undefined>): void => {
-    task().then(
-      (message) => setErrorMessage(message ?? ""),
-      (error: unknown) =>
-        setErrorMessage(
-          error instanceof ResponseError ? error.message : t("notReachedNothingDone"),
-        ),
-    );
-  };
-  return [run, errorMessage];
-}
-
-/** Fetches a list, and again when `version` changes, so it needs no long-lived connection. */
-export function useFetchedList<Row>(path: string, version: string): readonly Row[] {
-  const [fetched, setFetched] = useState<{ path: string; rows: readonly Row[] }>();
-  useEffect(() => {
-    const stop = new AbortController();
-    fetchJson<readonly Row[]>(path, { signal: stop.signal }).then(
-      ({ value }) => setFetched({ path, rows: value }),
-      () => undefined, // Ignore the error, because the page's main query reports it.
-    );
-    return () => stop.abort();
-  }, [path, version]);
-  return fetched?.path === path ? fetched.rows : [];
+  return (await fetchJson<T>(path, { method, ...(body && { body: JSON.stringify(body) }) })).value;
 }

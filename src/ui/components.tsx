@@ -64,6 +64,7 @@ export function FilterInput({ placeholder: about }: { readonly placeholder: stri
       value={filter}
       placeholder={about}
       aria-label={about}
+      title={t("filterIsExact")}
       aria-keyshortcuts="/"
       onInput={(event) => setFilter(event.currentTarget.value)}
     />
@@ -203,16 +204,8 @@ export function LoadingBoundary<T>({
         {ACLS_ENABLED ? <LoginForm /> : null}
       </>
     );
-  if (value === undefined)
-    return (
-      <p class="empty">{error === "" ? t("loading") : status === 0 ? t("notReached") : error}</p>
-    );
-  return (
-    <>
-      {error === "" ? null : <p class="notice">{t("notUpToDate")}</p>}
-      {children(value)}
-    </>
-  );
+  if (value === undefined) return <p class="empty">{error || t("loading")}</p>;
+  return <>{children(value)}</>;
 }
 
 export function ErrorMessage({ text }: { readonly text: string }) {

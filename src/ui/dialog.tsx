@@ -1,8 +1,8 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { useMutation } from "./api.ts";
+import { ActionForm, type GetField, RunButton, useAction } from "./changes/action.tsx";
 import { ErrorMessage } from "./components.tsx";
-import { useCanWrite } from "./permissions.tsx";
+import { type Rule, useCanWrite } from "./permissions.tsx";
 import { t } from "./text.ts";
 
 /** A modal dialog that is open for as long as it is rendered. Escape calls `onClose`. */
@@ -18,17 +18,21 @@ export function Dialog({
   readonly children: ComponentChildren;
 }) {
   const dialog = useRef<HTMLDialogElement>(null);
+  const isRendered = useRef(true);
   useLayoutEffect(() => {
     const element = dialog.current;
     element?.showModal();
-    // Closing the dialog returns the focus to the control that opened it.
-    return () => element?.close();
+    return () => {
+      isRendered.current = false;
+      // Closing the dialog returns the focus to the control that opened it.
+      element?.close();
+    };
   }, []);
   return (
     <dialog
       ref={dialog}
       aria-label={label}
-      onClose={onClose}
+      onClose={() => isRendered.current && onClose()}
       onPointerDown={({ target, currentTarget }) => {
         if (closesOnBackdrop && target === currentTarget) onClose();
       }}
@@ -38,21 +42,51 @@ export function Dialog({
   );
 }
 
+/** A dialog that only informs. */
+export function NoticeDialog({
+  title,
+  onClose,
+  children,
+}: {
+  readonly title: string;
+  readonly onClose: () => void;
+  readonly children: ComponentChildren;
+}) {
+  return (
+    <Dialog label={title} onClose={onClose}>
+      <div class="fields">
+        <h2>{title}</h2>
+        {children}
+        <div class="line buttons">
+          <button type="button" onClick={onClose}>
+            {t("close")}
+          </button>
+        </div>
+      </div>
+    </Dialog>
+  );
+}
+
 interface ActionProps {
   /** The text of the button that opens the dialog, and of the one that confirms it. */
   readonly label: string;
   readonly title: string;
   readonly tone?: "main" | "danger";
+  /** The version of the object. The action is refused if that changes behind the dialog. */
+  readonly version?: string | number | undefined;
   /** Performs the action. If it rejects, the dialog stays open and shows the error. */
-  readonly onSubmit: (getField: (name: string) => string) => Promise<unknown>;
+  readonly onSubmit: (getField: GetField) => Promise<unknown>;
   /** The form fields, or an explanation of the consequences. */
-  readonly children: ComponentChildren;
+  readonly children?: ComponentChildren;
 }
 
-/** A button that asks for input or confirmation before an action. Read-only tokens get none. */
-export function ActionButton(props: ActionProps) {
+/**
+ * A button that asks for input or confirmation before an action. It is hidden from a token without
+ * write access to `rule`, by default `operator`.
+ */
+export function ActionButton({ rule, ...props }: ActionProps & { readonly rule?: Rule }) {
   const [isOpen, setOpen] = useState(false);
-  if (!useCanWrite()) return null;
+  if (!useCanWrite(rule)) return null;
   return (
     <>
       <button type="button" class={props.tone} onClick={() => setOpen(true)}>
@@ -63,38 +97,36 @@ export function ActionButton(props: ActionProps) {
   );
 }
 
-export function ActionDialog(props: ActionProps & { readonly onClose: () => void }) {
-  const { label, title, tone = "main", onSubmit, onClose, children } = props;
-  const [run, error] = useMutation();
-  const [isBusy, setBusy] = useState(false);
-  const submit = (fields: FormData): void =>
-    run(async () => {
-      setBusy(true);
-      await onSubmit((name) => String(fields.get(name) ?? "")).finally(() => setBusy(false));
-      onClose();
-      return undefined;
-    });
+interface ActionDialogProps extends ActionProps {
+  /** Set if the caller replaces the dialog after a success, so that `onClose` is not called then. */
+  readonly staysOpen?: boolean;
+  readonly onClose: () => void;
+}
+
+export function ActionDialog(props: ActionDialogProps) {
+  const { label, title, tone = "main", version, onSubmit, onClose, children } = props;
+  const action = useAction();
+  const seenVersion = useRef(version);
+  const submit = async (getField: GetField): Promise<void> => {
+    if (seenVersion.current !== version) throw new Error(t("changedBehindDialog"));
+    await onSubmit(getField);
+    if (!props.staysOpen) onClose();
+  };
   return (
     <Dialog label={title} onClose={onClose}>
-      <form
-        class="fields"
-        onSubmit={(event) => {
-          event.preventDefault();
-          submit(new FormData(event.currentTarget));
-        }}
-      >
+      <ActionForm action={action} onSubmit={submit}>
         <h2>{title}</h2>
         {children}
-        <ErrorMessage text={error} />
+        <ErrorMessage text={action.error} />
         <div class="line buttons">
           <button type="button" onClick={onClose}>
-            {t("cancel")}
+            {t(action.isBusy ? "close" : "cancel")}
           </button>
-          <button type="submit" class={tone} disabled={isBusy}>
+          <RunButton action={action} tone={tone}>
             {label}
-          </button>
+          </RunButton>
         </div>
-      </form>
+      </ActionForm>
     </Dialog>
   );
 }

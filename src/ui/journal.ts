@@ -1,18 +1,20 @@
 import { createParser } from "eventsource-parser";
 import { useEffect, useState } from "preact/hooks";
 import type { JournalEventJson } from "../model/index.ts";
-import { ResponseError, sendRequest, useFetchedList } from "./api.ts";
-import { markConnected, markDisconnected, sleepUnlessAborted, waitUntilVisible } from "./live.ts";
+import { getErrorMessage, sendRequest } from "./api.ts";
+import {
+  getStatus,
+  isTransient,
+  type LiveQueryState,
+  sleepUnlessAborted,
+  staleData,
+  waitUntilVisible,
+} from "./live.ts";
+import { setEntry } from "./store.ts";
 
-export interface JournalStreamState {
-  /** Ordered from newest to oldest. */
-  readonly events: readonly JournalEventJson[];
-  readonly state: "loading" | "live" | "lost" | "refused";
-  /** The agent's response, if the state is `refused`. */
-  readonly error?: ResponseError;
-}
+type Events = readonly JournalEventJson[];
 
-const MAX_EVENTS = 500;
+const EMPTY_JOURNAL: LiveQueryState<Events> = { value: undefined, error: "", status: 0 };
 const RETRY_MS = 2_000;
 /** Idle timeout of the stream. The agent sends data at least every five seconds. */
 const IDLE_TIMEOUT_MS = 12_000;
@@ -23,38 +25,44 @@ function dropSuperseded(events: readonly JournalEventJson[]): readonly JournalEv
   return [...versions.values()].flatMap((each) => each.slice(0, 1));
 }
 
-/** Streams the journal while the tab is visible, resuming after the last event received. */
-export function useJournal(query: string): JournalStreamState {
-  const [journal, setJournal] = useState<JournalStreamState>({ events: [], state: "loading" });
+/**
+ * Streams the last `limit` events while the tab is visible, resuming after the last event received.
+ * They are ordered from newest to oldest.
+ */
+export function useJournal(query: string, limit: number): LiveQueryState<Events> {
+  const [journal, setJournal] = useState(EMPTY_JOURNAL);
+  useEffect(() => setJournal(EMPTY_JOURNAL), [query]);
   useEffect(() => {
     const stop = new AbortController();
-    setJournal({ events: [], state: "loading" });
-    const onEvents = (events: readonly JournalEventJson[]): void =>
-      setJournal((now) => ({
-        state: "live",
-        events:
-          events.length === 0
-            ? now.events
-            : dropSuperseded([...events.toReversed(), ...now.events]).slice(0, MAX_EVENTS),
-      }));
-    void follow(query, stop.signal, onEvents, (failure) =>
-      setJournal((now) => ({ ...now, ...failure })),
-    );
-    return () => stop.abort();
-  }, [query]);
+    let value: Events | undefined;
+    let since: number | undefined;
+    const onEvents = (events: Events): void => {
+      if (value === undefined || events.length > 0)
+        value = dropSuperseded([...events.toReversed(), ...(value ?? [])]).slice(0, limit);
+      since = Date.now();
+      setEntry(staleData, stop, undefined);
+      setJournal({ value, error: "", status: 0 });
+    };
+    const onError = (error: unknown): void => {
+      const status = getStatus(error);
+      const keepsValue = isTransient(status);
+      setEntry(staleData, stop, keepsValue && since !== undefined ? { since, error } : undefined);
+      setJournal({ value: keepsValue ? value : undefined, error: getErrorMessage(error), status });
+    };
+    void follow(`${query}&limit=${limit}`, stop.signal, onEvents, onError);
+    return () => {
+      stop.abort();
+      setEntry(staleData, stop, undefined);
+    };
+  }, [query, limit]);
   return journal;
-}
-
-/** Fetches past journal events, newest first, and again when `version` changes. */
-export function useJournalHistory(query: string, version: string): readonly JournalEventJson[] {
-  return useFetchedList<JournalEventJson>(`v1/agent/journal?${query}`, version).toReversed();
 }
 
 async function follow(
   query: string,
   signal: AbortSignal,
   onEvents: (events: readonly JournalEventJson[]) => void,
-  onFailure: (failure: Omit<JournalStreamState, "events">) => void,
+  onError: (error: unknown) => void,
 ): Promise<void> {
   let last = "";
   while (!signal.aborted) {
@@ -66,16 +74,12 @@ async function follow(
     document.addEventListener("visibilitychange", onHidden, { signal });
     try {
       for await (const events of read(query, last, AbortSignal.any([signal, hidden.signal]))) {
-        markConnected();
         last = events.at(-1)?.ID ?? last;
         onEvents(events);
       }
     } catch (error) {
       if (signal.aborted) return;
-      if (!hidden.signal.aborted) {
-        if (!(error instanceof ResponseError)) markDisconnected();
-        onFailure(error instanceof ResponseError ? { state: "refused", error } : { state: "lost" });
-      }
+      if (!hidden.signal.aborted) onError(error);
     } finally {
       document.removeEventListener("visibilitychange", onHidden);
     }

@@ -21,6 +21,8 @@ const ROW_HEIGHT = 52;
 const STEP = 50;
 /** The number of rows in a list that is only a part of its page. */
 const SECTION_ROWS = 25;
+/** The agent returns no more rows than this in one response. */
+export const MAX_LIST_ROWS = 1_000;
 /** The refresh interval of lists that have no blocking query. */
 const POLL_INTERVAL_MS = 2_000;
 const BLOCKING_LISTS = ["services", "instances", "nodes", "keys", "tasks"];
@@ -57,7 +59,7 @@ export interface ListDefinition<Row> extends RowFormat<Row> {
   readonly states?: { readonly [S in HealthStatus]?: MessageKey };
 }
 
-const buildListPath = (name: string, query: ListQuery): string =>
+export const buildListPath = (name: string, query: ListQuery): string =>
   `v1/internal/ui/list/${name}?${new URLSearchParams(query)}`;
 
 /** Watches one page of a list. The result includes the offset of its first row. */
@@ -84,6 +86,8 @@ interface ListPageProps<Row> {
   readonly filters?: ComponentChildren;
   /** Content shown when the list is empty. */
   readonly empty: ComponentChildren;
+  /** Content between the filter and the list. */
+  readonly children?: ComponentChildren;
 }
 
 /** A page with a virtualized list, which renders only the rows near the viewport. */
@@ -108,6 +112,7 @@ export function ListPage<Row>(props: ListPageProps<Row>) {
           <States counts={live.value.Counts} states={list.states} />
         )}
       </div>
+      {props.children}
       <LoadingBoundary live={live}>
         {({ Total, Found, Rows: rows, offset: from }) =>
           Found === 0 ? (

@@ -1,8 +1,18 @@
-import { useEffect, useState } from "preact/hooks";
-import { fetchJson, ResponseError } from "./api.ts";
+import { type Context, createContext } from "preact";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
+import {
+  addParameter,
+  fetchJson,
+  getErrorMessage,
+  type JsonResponse,
+  ResponseError,
+  STORE_PATHS,
+} from "./api.ts";
+import { Store, setEntry } from "./store.ts";
 
 /** A page's data and the outcome of the last attempt to refresh it. */
 export interface LiveQueryState<T> {
+  /** The last data. A transient failure keeps it, and the shell's banner then says how old it is. */
   readonly value: T | undefined;
   /** Error message of the last attempt, or empty if it succeeded. */
   readonly error: string;
@@ -20,32 +30,37 @@ const WAIT_MS = 1_200;
 const PAUSE_MS = 600;
 const RETRY_MS = 1_500;
 /**
- * Extra time allowed for a response after a blocking query's wait time has elapsed. After that, the
- * agent is considered unreachable.
+ * The time allowed for a response, beyond a blocking query's wait time. It must exceed the 7 s for
+ * which an agent waits for a leader, or that outage would look like an unreachable agent.
  */
-const RESPONSE_GRACE_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 12_000;
 const INITIAL_STATE: LiveQueryState<never> = { value: undefined, error: "", status: 0 };
 
-let lastResponseAt = 0;
-let isLost = false;
-/**
- * Returns the time of the agent's last response and whether the last request failed. Used by the
- * connection indicator.
- */
-export const getConnectionStatus = (): { readonly at: number; readonly isLost: boolean } => ({
-  at: lastResponseAt,
-  isLost,
-});
-export function markConnected(): void {
-  lastResponseAt = Date.now();
-  isLost = false;
+/** Data that is still on the page, although it can no longer be refreshed. */
+export interface StaleData {
+  /** The time of the last successful refresh, in Unix milliseconds. */
+  readonly since: number;
+  readonly error: unknown;
 }
-export function markDisconnected(): void {
-  isLost = true;
+
+/** The stale data of the current page, by the query that it came from. */
+export const staleData = new Store<ReadonlyMap<object, StaleData>>(new Map());
+
+/** True while the cluster has no leader. Queries then accept any server's data. */
+export const LeaderlessContext: Context<boolean> = createContext(false);
+
+/** Reports whether a status, or 0 for no response, says nothing about the data itself. */
+export function isTransient(status: number): boolean {
+  return status === 0 || status === 429 || (status >= 500 && status !== 501);
 }
-/** Forgets the last response, so that a page without live data does not appear disconnected. */
-export function resetConnectionStatus(): void {
-  if (!isLost) lastResponseAt = 0;
+
+export const getStatus = (error: unknown): number =>
+  error instanceof ResponseError ? error.status : 0;
+
+interface Query {
+  readonly paths: readonly string[];
+  /** The pause between two reads, or `once` to stop after the first that succeeds. */
+  readonly interval: number | "once" | undefined;
 }
 
 /**
@@ -59,84 +74,102 @@ export function useLiveQuery<T>(
   load: (responses: readonly unknown[]) => T,
   intervalMs?: number,
 ): LiveQueryState<T> {
+  return useQuery({ paths, interval: intervalMs }, load, "");
+}
+
+/** Fetches an endpoint, and again when `version` changes, so it needs no long-lived connection. */
+export function useFetched<T>(path: string | undefined, version = ""): LiveQueryState<T> {
+  const paths = path === undefined ? [] : [path];
+  return useQuery({ paths, interval: "once" }, ([value]) => value as T, version);
+}
+
+function useQuery<T>(
+  query: Query,
+  load: (responses: readonly unknown[]) => T,
+  version: string,
+): LiveQueryState<T> {
   const [live, setLive] = useState<LiveQueryState<T>>(INITIAL_STATE);
-  const key = paths.join("\n");
+  const loadedAt = useRef<number | undefined>(undefined);
+  const isLeaderless = useContext(LeaderlessContext);
+  const paths = query.paths.map((path) =>
+    isLeaderless && STORE_PATHS.test(path) ? addParameter(path, "stale") : path,
+  );
+  useEffect(() => () => setEntry(staleData, loadedAt, undefined), []);
   useEffect(() => {
-    if (paths.length === 0) return undefined;
+    if (paths.length === 0) return setEntry(staleData, loadedAt, undefined);
     const stop = new AbortController();
-    void follow(
-      { paths, intervalMs },
-      stop.signal,
-      (responses) => {
-        markConnected();
-        setLive({ value: load(responses), error: "", status: 0 });
-      },
-      (error) => {
-        if (error instanceof ResponseError) markConnected();
-        else markDisconnected();
-        setLive((now) => ({
-          value: error instanceof ResponseError ? undefined : now.value,
-          error: String(error instanceof Error ? error.message : error),
-          status: error instanceof ResponseError ? error.status : 0,
-        }));
-      },
-    );
+    const onData = (responses: readonly unknown[]): void => {
+      setLive({ value: load(responses), error: "", status: 0 });
+      loadedAt.current = Date.now();
+      setEntry(staleData, loadedAt, undefined);
+    };
+    const onError = (error: unknown): void => {
+      const status = getStatus(error);
+      const keepsValue = isTransient(status);
+      if (!keepsValue) loadedAt.current = undefined;
+      const since = loadedAt.current;
+      setEntry(staleData, loadedAt, since === undefined ? undefined : { since, error });
+      setLive((now) => ({
+        value: keepsValue ? now.value : undefined,
+        error: getErrorMessage(error),
+        status,
+      }));
+    };
+    void follow({ ...query, paths }, stop.signal, onData, onError);
     return () => stop.abort();
-  }, [key]);
+  }, [paths.join("\n"), version]);
   return live;
 }
 
 async function follow(
-  {
-    paths,
-    intervalMs,
-  }: { readonly paths: readonly string[]; readonly intervalMs: number | undefined },
+  { paths: [first = "", ...others], interval }: Query,
   signal: AbortSignal,
   onData: (responses: readonly unknown[]) => void,
   onError: (error: unknown) => void,
 ): Promise<void> {
   let index = "";
-  const waitMs = paths.length === 1 ? WAIT_ALONE_MS : WAIT_MS;
+  const isAlone = others.length === 0;
+  const waitMs = isAlone ? WAIT_ALONE_MS : WAIT_MS;
   while (!signal.aborted) {
     await waitUntilVisible(signal);
     try {
-      const [first = "", ...others] = paths;
-      const path =
-        index === ""
-          ? first
-          : `${first}${first.includes("?") ? "&" : "?"}index=${index}&wait=${waitMs}ms`;
-      const waited = await fetchJson(path, {
-        signal: AbortSignal.any([signal, AbortSignal.timeout(waitMs + RESPONSE_GRACE_MS)]),
-      });
+      const waited = await (index === ""
+        ? read(first, signal)
+        : read(addParameter(first, `index=${index}&wait=${waitMs}ms`), signal, waitMs));
       const responses: unknown[] = [waited.value];
-      for (const other of others) responses.push(await fetchOptional(other, signal));
+      for (const other of others) responses.push(await readOptional(other, signal));
       // The index goes backwards when the agent restarts. Reset it so that the next query does not
       // block.
-      index = Number(waited.index) < Number(index) ? "" : waited.index;
+      const nextIndex = waited.headers.get("X-Consul-Index") ?? "";
+      index = Number(nextIndex) < Number(index) ? "" : nextIndex;
       if (!signal.aborted) onData(responses);
-      await sleepUnlessAborted(
-        intervalMs ?? (index === "" && paths.length === 1 ? RETRY_MS : PAUSE_MS),
-        signal,
-      );
+      if (interval === "once") return;
+      await sleepUnlessAborted(interval ?? (index === "" && isAlone ? RETRY_MS : PAUSE_MS), signal);
     } catch (error) {
       if (signal.aborted) return;
       index = "";
       onError(error);
-      await sleepUnlessAborted(Math.max(RETRY_MS, intervalMs ?? 0), signal);
+      if (interval === "once" && !isTransient(getStatus(error))) return;
+      await sleepUnlessAborted(Math.max(RETRY_MS, Number(interval) || 0), signal);
     }
   }
 }
 
+function read(path: string, stop: AbortSignal, waitMs = 0): Promise<JsonResponse<unknown>> {
+  const timeout = AbortSignal.timeout(waitMs + RESPONSE_TIMEOUT_MS);
+  return fetchJson(path, { signal: AbortSignal.any([stop, timeout]) });
+}
+
 /**
- * Fetches a secondary endpoint. Returns `undefined` on an error response, because the endpoint may
- * require permissions that the token lacks.
+ * Fetches a secondary endpoint. Returns `undefined` if the agent refuses it, because it may require
+ * permissions that the token lacks.
  */
-async function fetchOptional(path: string, signal: AbortSignal): Promise<unknown> {
+async function readOptional(path: string, signal: AbortSignal): Promise<unknown> {
   try {
-    return (await fetchJson(path, { signal })).value;
+    return (await read(path, signal)).value;
   } catch (error) {
-    if (error instanceof ResponseError) return undefined;
-    throw error;
+    if (isTransient(getStatus(error))) throw error;
+    return undefined;
   }
 }
 

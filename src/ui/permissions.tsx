@@ -1,11 +1,13 @@
 // Hides the controls that the token may not use. The servers still check every request.
 import { type ComponentChildren, type Context, createContext } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import { getToken, sendJson } from "./api.ts";
+import { getToken, sendQuery } from "./api.ts";
 import { ACLS_ENABLED } from "./router.ts";
 
-/** An ACL resource, with the name to which the rule applies. */
-type Rule = readonly ["operator" | "acl"] | readonly ["key" | "session", string];
+/** An ACL resource, with the name to which the rule applies. `folder` covers all keys below it. */
+export type Rule =
+  | readonly ["operator" | "acl"]
+  | readonly ["key" | "folder" | "session" | "node" | "service", string];
 
 /** The Kubernetes namespace of the shown object. Its rule allows what `operator` allows. */
 export const NamespaceContext: Context<string> = createContext("");
@@ -19,7 +21,11 @@ export function useCanWrite([Resource, Segment]: Rule = ["operator"]): boolean |
   const [isAllowed, setAllowed] = useState(ACLS_ENABLED ? undefined : true);
   useEffect(() => {
     if (!ACLS_ENABLED) return;
-    const rules: object[] = [{ Resource, Segment }];
+    const rules: object[] = [
+      Resource === "folder"
+        ? { Resource: "key", Segment, Access: "write-prefix" }
+        : { Resource, Segment },
+    ];
     if (Resource === "operator" && namespace !== "")
       rules.push({ Resource: "kubernetes_namespace", Segment: namespace });
     void allowsAny(rules).then(setAllowed);
@@ -40,10 +46,10 @@ export function IfWritable({
 
 function allowsAny(rules: readonly object[]): Promise<boolean> {
   const key = JSON.stringify([getToken(), rules]);
-  const checks = rules.map((rule) => ({ ...rule, Access: "write" }));
+  const checks = rules.map((rule) => ({ Access: "write", ...rule }));
   const result =
     pending.get(key) ??
-    sendJson<readonly { readonly Allow: boolean }[]>("POST", "v1/internal/acl/authorize", checks)
+    sendQuery<readonly { readonly Allow: boolean }[]>("POST", "v1/internal/acl/authorize", checks)
       .then((answers) => answers.some(({ Allow }) => Allow))
       // A failed check, as during an outage, must not hide a control that would work.
       .catch(() => true)

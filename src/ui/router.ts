@@ -1,4 +1,5 @@
 import { useLayoutEffect, useState } from "preact/hooks";
+import { saveScrollPosition } from "./scroll.ts";
 
 /**
  * Reads a `<meta>` value that the server put in the page, such as the UI path or the datacenter.
@@ -71,6 +72,7 @@ const NAVIGATION_EVENT = "kvorum:moved";
 export const notifyNavigation = (): boolean => dispatchEvent(new Event(NAVIGATION_EVENT));
 
 export function navigate(href: string, how: "push" | "replace" = "push"): void {
+  if (how === "push") saveScrollPosition();
   history[how === "push" ? "pushState" : "replaceState"](null, "", href);
   notifyNavigation();
 }

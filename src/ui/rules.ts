@@ -36,8 +36,14 @@ export interface ServiceInstance {
 export type HealthStatus = "critical" | "warning" | "passing" | "none";
 const ORDER: readonly HealthStatus[] = ["critical", "warning", "passing", "none"];
 
-export function getWorstStatus(checks: readonly { readonly Status: string }[]): HealthStatus {
-  return ORDER.find((status) => checks.some((check) => check.Status === status)) ?? "none";
+/** Returns the status of one check. An unknown one counts as critical, as it does for DNS. */
+export function getCheckStatus({ Status }: Pick<HealthCheck, "Status">): HealthStatus {
+  return Status === "passing" || Status === "warning" ? Status : "critical";
+}
+
+/** Reports whether a check is the one that stands for maintenance in Consul's API. */
+export function isMaintenanceCheck(checkId: string): boolean {
+  return checkId === "_node_maintenance" || checkId.startsWith("_service_maintenance:");
 }
 
 /** Sorts items by status, worst first, and then by name. */
@@ -53,13 +59,20 @@ export function sortUnhealthyFirst<T>(
   );
 }
 
-/** Reports whether every word of the filter occurs in the texts, ignoring case. */
+/**
+ * Reports whether every word of the filter occurs in the texts, ignoring case. A word in quotation
+ * marks must be a whole text, as in the lists that the agent searches.
+ */
 export function matchesFilter(filter: string, texts: readonly string[]): boolean {
-  const all = texts.join("\n").toLowerCase();
+  const all = `\n${texts.join("\n").toLowerCase()}\n`;
   return filter
     .toLowerCase()
     .split(/\s+/)
-    .every((word) => all.includes(word));
+    .every((word) => all.includes(word.replace(/^"|"$/g, "\n")));
+}
+
+export function encodeBase64(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }
 
 export function decodeBase64(base64: string): Uint8Array<ArrayBuffer> {
@@ -86,13 +99,6 @@ const INTERNAL_TAG = /^(io\.)?kvorum\./;
 /** Joins the tags that a user has chosen. */
 export function formatTags(tags: readonly string[] | null): string {
   return (tags ?? []).filter((tag) => !INTERNAL_TAG.test(tag)).join(", ");
-}
-
-/** Returns the name of the task behind an instance, or else the instance's ID. */
-export function getInstanceTitle({ Node, Service }: ServiceInstance): string {
-  const { slot, "service-id": serviceId } = Service.Meta ?? {};
-  if (slot === undefined || serviceId === undefined) return Service.ID;
-  return `${Service.Service}.${slot === "0" ? Node.Node : slot}`;
 }
 
 /** Shortens the generated tag of a delivered image to its name and the start of its digest. */

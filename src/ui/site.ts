@@ -8,10 +8,10 @@ const SITE_PATH = "v1/internal/ui/overview?service=%20";
 const POLL_INTERVAL_MS = 3_000;
 
 type SiteState = LiveQueryState<
-  Pick<ClusterOverview, "Orchestrated" | "Partial" | "Tenant" | "Totals">
+  Pick<ClusterOverview, "Orchestrated" | "Partial" | "Quorum" | "Tenant" | "Totals">
 >;
 
-/** Polls whether the cluster runs workloads, and how much of it the caller may see. */
+/** Polls whether the cluster has a leader and runs workloads, and how much of it the caller may see. */
 export function useSiteQuery(): SiteState {
   return useLiveQuery([SITE_PATH], ([value]) => value as ClusterOverview, POLL_INTERVAL_MS);
 }

@@ -1,5 +1,4 @@
 import type { Explanation } from "../model/index.ts";
-import { formatExplanation } from "./messages/explanations.ts";
 import {
   formatDuration,
   formatMessage,
@@ -20,20 +19,31 @@ const detectLanguage = (): Language =>
 let language = detectLanguage();
 export const getLanguage = (): Language => language;
 
+let explanations: typeof import("./messages/explanations.ts") | undefined;
+
+/** Loads the translated explanations, unless the language is English. They stay English on failure. */
+export async function loadExplanations(): Promise<void> {
+  if (language !== "en")
+    explanations ??= await import("./messages/explanations.ts").catch(() => undefined);
+}
+
 /** Sets the UI language. An empty code selects the browser's language. */
-export function setLanguage(code: string): void {
+export function setLanguage(code: string): Promise<void> {
   if (code === "") localStorage.removeItem(STORAGE_KEY);
   else localStorage.setItem(STORAGE_KEY, code);
   language = detectLanguage();
   document.documentElement.lang = language;
+  return loadExplanations();
 }
 
 /** Returns a translated message in the current language. */
 export const t = (name: MessageKey, values?: MessageValues): string =>
   formatMessage(language, name, values);
 /** Translates an explanation. `english` is the text to show if there is none. */
-export const explain = (explanation: Explanation | undefined, english = ""): string =>
-  explanation === undefined ? english : formatExplanation(language, explanation);
+export function explain(explanation: Explanation | undefined, english = ""): string {
+  if (explanation === undefined) return english;
+  return explanations?.formatExplanation(language, explanation) ?? explanation.Text;
+}
 export const formatElapsed = (ms: number): string => formatDuration(language, ms);
 export const formatNumber = (value: number): string => value.toLocaleString(language);
 

@@ -3,7 +3,7 @@ import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { json } from "@codemirror/lang-json";
 import { yaml } from "@codemirror/lang-yaml";
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from "@codemirror/language";
-import { Annotation, EditorState, Transaction } from "@codemirror/state";
+import { Annotation, EditorState, Text, Transaction } from "@codemirror/state";
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
 
@@ -72,6 +72,7 @@ export interface Editor {
   setText(text: string): void;
   /** Selects a one-based line and scrolls it into view. */
   selectLine(line: number): void;
+  focus(): void;
   destroy(): void;
 }
 
@@ -108,9 +109,10 @@ export function createEditor(host: Element, { label, language, onChange }: Edito
   return {
     setText(text) {
       if (text === readText()) return;
-      newline = text.includes("\r\n") ? "\r\n" : "\n";
+      // With mixed line endings, each carriage return stays a character of its line.
+      newline = text.includes("\r\n") && !/(?<!\r)\n/.test(text) ? "\r\n" : "\n";
       view.dispatch({
-        changes: { from: 0, to: view.state.doc.length, insert: text },
+        changes: { from: 0, to: view.state.doc.length, insert: Text.of(text.split(newline)) },
         annotations: [EXTERNAL_CHANGE.of(true), Transaction.addToHistory.of(false)],
       });
     },
@@ -120,6 +122,7 @@ export function createEditor(host: Element, { label, language, onChange }: Edito
       view.focus();
       view.dispatch({ selection: { anchor: from, head: to }, scrollIntoView: true });
     },
+    focus: () => view.focus(),
     destroy: () => view.destroy(),
   };
 }

@@ -10,24 +10,32 @@ interface CodeEditorProps {
   readonly language: EditorLanguage;
   /** If absent, the text is read-only. */
   readonly onChange?: ((text: string) => void) | undefined;
+  /** Moves the focus into the editor when it appears. */
+  readonly takesFocus?: boolean;
   /** A one-based line, which is selected whenever this object is replaced. */
   readonly selection?: { readonly line: number } | undefined;
 }
 
 /** A text editor or viewer with syntax highlighting and line numbers. */
-export function CodeEditor({ label, value, language, onChange, selection }: CodeEditorProps) {
+export function CodeEditor(props: CodeEditorProps) {
+  const { label, value, language, onChange, takesFocus, selection } = props;
   const [library, error] = useModule(() => import("./codemirror.ts"));
   const host = useRef<HTMLDivElement>(null);
   const editor = useRef<Editor | undefined>(undefined);
   const latestOnChange = useRef(onChange);
   latestOnChange.current = onChange;
   const isReadOnly = onChange === undefined;
+  // The host holds the focus until the editor has loaded, so that typing fires no shortcuts.
+  useLayoutEffect(() => {
+    if (takesFocus) host.current?.focus();
+  }, []);
   useLayoutEffect(() => {
     if (library === undefined || host.current === null) return undefined;
     const report = (text: string): void => latestOnChange.current?.(text);
     const options = { label, language, onChange: isReadOnly ? undefined : report };
     const created = library.createEditor(host.current, options);
     created.setText(value);
+    if (document.activeElement === host.current) created.focus();
     editor.current = created;
     return () => created.destroy();
   }, [library, label, language, isReadOnly]);
@@ -38,6 +46,7 @@ export function CodeEditor({ label, value, language, onChange, selection }: Code
       {/* biome-ignore lint/a11y/noStaticElementInteractions: keeps typing from the page's shortcuts */}
       <div
         ref={host}
+        tabIndex={-1}
         class={isReadOnly ? "editor" : "editor writable"}
         onKeyDown={(event) => event.stopPropagation()}
       />

@@ -2,7 +2,8 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { ServiceLogRecord, TaskPlacementExplanation } from "../../model/workload/index.ts";
-import { ResponseError, sendRequest, useMutation } from "../api.ts";
+import { ResponseError, sendRequest } from "../api.ts";
+import { RunButton, useAction } from "../changes/action.tsx";
 import { ErrorMessage } from "../components.tsx";
 import { sleepUnlessAborted, waitUntilVisible } from "../live.ts";
 import { useQueryParam } from "../router.ts";
@@ -30,8 +31,8 @@ const COLORS = 10;
 
 /** Interval at which received lines are drawn. */
 const DRAW_INTERVAL_MS = 200;
-/** A log counts as empty once its stream has been silent for this long. */
-const EMPTY_AFTER_MS = 2_000;
+/** If a stream is silent for this long, a request that ends tells an empty log from a slow one. */
+const CHECK_EMPTY_AFTER_MS = 2_000;
 const RECONNECT_AFTER_MS = 2_000;
 
 export interface LogPanelProps {
@@ -51,7 +52,7 @@ export function LogPanel({ name, serviceIds, tasks, selection = {}, children }: 
   const [search, setSearch] = useQueryParam("search");
   const [isStderrOnly, setStderrOnly] = useState(false);
   const [shownLimit, setShownLimit] = useState<number>(LINE_LIMITS[0]);
-  const [run, downloadError] = useMutation();
+  const action = useAction();
   const isSingleTask = selection["task"] !== undefined;
   // The count is not updated, because a new request would start with every new task.
   const [taskCount] = useState(isSingleTask ? 1 : tasks.length);
@@ -78,7 +79,7 @@ export function LogPanel({ name, serviceIds, tasks, selection = {}, children }: 
     ? (matches?.length ?? 0) > shownLimit
     : log !== undefined && isIncomplete(log, getTail(shownLimit));
   const nextLimit = LINE_LIMITS.find((limit) => limit > shownLimit);
-  const download = async (): Promise<undefined> => {
+  const download = async (): Promise<void> => {
     const whole = await readWholeLog(buildPath(DOWNLOADED_LINES));
     saveFile(`${name}.log`, formatLog(whole, labels, getTail(DOWNLOADED_LINES)));
   };
@@ -102,10 +103,10 @@ export function LogPanel({ name, serviceIds, tasks, selection = {}, children }: 
           />
           {t("stderrOnly")}
         </label>
-        <button type="button" onClick={() => run(download)}>
+        <RunButton action={action} onRun={download}>
           {t("downloadLog")}
-        </button>
-        <ErrorMessage text={error || downloadError} />
+        </RunButton>
+        <ErrorMessage text={error || action.error} />
       </div>
       {log &&
         listGaps(log, tasks).map((gap) => (
@@ -125,7 +126,7 @@ export function LogPanel({ name, serviceIds, tasks, selection = {}, children }: 
             {t("olderLines")}
           </button>
         )}
-        {log === undefined ? t("loading") : log.lines.length === 0 && t("noOutput")}
+        {log === undefined ? error === "" && t("loading") : log.lines.length === 0 && t("noOutput")}
       </LineList>
       <p class="hint-above" role="status">
         {isFiltered && log
@@ -239,9 +240,9 @@ function Row({ line, search, label, color }: RowProps) {
   );
 }
 
-async function readWholeLog(path: string): Promise<Log> {
+async function readWholeLog(path: string, signal = new AbortController().signal): Promise<Log> {
   const batches: (readonly ServiceLogRecord[])[] = [];
-  await readLogRecords(path, new AbortController().signal, (records) => batches.push(records));
+  await readLogRecords(path, signal, (records) => batches.push(records));
   return appendRecords(EMPTY_LOG, batches.flat(), DOWNLOADED_LINES);
 }
 
@@ -298,27 +299,36 @@ function useLiveLog(path: string, maxLines: number): LiveLog {
   const [live, setLive] = useState<LiveLog>({ log: undefined, error: "" });
   useEffect(() => {
     const stop = new AbortController();
+    let hasLines = false;
+    const onLog = (log: Log): void => {
+      hasLines = true;
+      setLive({ log, error: "" });
+    };
     const follow = async (): Promise<void> => {
       while (!stop.signal.aborted) {
         await waitUntilVisible(stop.signal);
         try {
-          await followOnce(path, maxLines, stop.signal, (log) => setLive({ log, error: "" }));
+          await followOnce(path, maxLines, stop.signal, onLog);
         } catch (error) {
-          // The connection indicator reports network errors.
+          // The shell's banner reports network errors.
           if (error instanceof ResponseError) setLive((now) => ({ ...now, error: error.message }));
         }
         await sleepUnlessAborted(RECONNECT_AFTER_MS, stop.signal);
       }
     };
     void follow();
-    const emptyTimer = setTimeout(
-      () => setLive((now) => ({ ...now, log: now.log ?? EMPTY_LOG })),
-      EMPTY_AFTER_MS,
-    );
-    return () => {
-      clearTimeout(emptyTimer);
-      stop.abort();
+    const checkEmpty = async (): Promise<void> => {
+      while (!stop.signal.aborted) {
+        await sleepUnlessAborted(CHECK_EMPTY_AFTER_MS, stop.signal);
+        if (hasLines) return;
+        // The stream reports the errors.
+        const log = await readWholeLog(path, stop.signal).catch(() => undefined);
+        if (log !== undefined && !hasLines)
+          return setLive((now) => ({ ...now, log: now.log ?? log }));
+      }
     };
+    void checkEmpty();
+    return () => stop.abort();
   }, [path, maxLines]);
   return live;
 }

@@ -56,4 +56,40 @@ export const ACL_MESSAGES = {
     zh: "以匿名身份继续",
   },
   identifier: { en: "ID", ru: "ID", zh: "ID" },
+  tokenHasEnded: {
+    en: "The token of this tab has expired or was deleted. Log in again to continue.",
+    ru: "Токен этой вкладки истёк или удалён. Чтобы продолжить, войдите снова.",
+    zh: "此标签页的令牌已过期或被删除。请重新登录以继续。",
+  },
+  tokenHasCharacter: {
+    en: "A token cannot contain the character {character}. Paste it again, without quotation marks.",
+    ru: "Токен не может содержать символ {character}. Вставьте его снова, без кавычек.",
+    zh: "令牌不能包含字符 {character}。请去掉引号后重新粘贴。",
+  },
+  loggedInAs: { en: "Logged in as {name}", ru: "Вы вошли как {name}", zh: "已登录：{name}" },
+  aclConflict: {
+    en: "This was changed by someone else, so nothing was saved.",
+    ru: "Этот объект изменил кто-то другой, поэтому ничего не сохранено.",
+    zh: "此对象已被他人修改，因此未保存。",
+  },
+  filterByNameOrId: {
+    en: "Filter by name or ID",
+    ru: "Фильтр: имя или ID",
+    zh: "按名称或 ID 筛选",
+  },
+  expires: { en: "Expires", ru: "Истекает", zh: "过期时间" },
+  expiresAt: { en: "expires {time}", ru: "истекает {time}", zh: "{time} 过期" },
+  neverExpires: { en: "Never", ru: "Никогда", zh: "永不" },
+  identities: { en: "Identities", ru: "Идентификаторы", zh: "身份" },
+  authMethod: { en: "Auth method", ru: "Метод аутентификации", zh: "认证方法" },
+  secretIsHidden: {
+    en: "Your token may not read it.",
+    ru: "Ваш токен не даёт к нему доступа.",
+    zh: "当前令牌无权读取。",
+  },
+  deleteOwnToken: {
+    en: "This tab is logged in with this token. Deleting it logs you out, together with every program that uses it.",
+    ru: "В этой вкладке выполнен вход с этим токеном. После удаления вы и все использующие его программы потеряете доступ.",
+    zh: "此标签页正使用该令牌登录。删除后，您和所有使用它的程序都将失去访问权限。",
+  },
 } as const satisfies Record<string, LocalizedMessage>;

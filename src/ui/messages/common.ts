@@ -19,22 +19,6 @@ export const COMMON_MESSAGES = {
   toContent: { en: "Skip to content", ru: "Перейти к содержимому", zh: "跳到内容" },
 
   live: { en: "Live", ru: "Онлайн", zh: "实时" },
-  notReachedFor: { en: "No connection for {time}", ru: "Нет связи: {time}", zh: "已断开 {time}" },
-  notReached: {
-    en: "The agent cannot be reached. Retrying…",
-    ru: "Агент недоступен. Повторяем попытку…",
-    zh: "无法连接到代理，正在重试……",
-  },
-  notReachedNothingDone: {
-    en: "The agent cannot be reached, so nothing was changed.",
-    ru: "Агент недоступен, поэтому ничего не изменено.",
-    zh: "无法连接到代理，未做任何更改。",
-  },
-  notUpToDate: {
-    en: "The agent cannot be reached. What you see may be out of date.",
-    ru: "Агент недоступен. Данные на странице могли устареть.",
-    zh: "无法连接到代理，当前显示的内容可能已过时。",
-  },
   loading: { en: "Loading …", ru: "Загрузка…", zh: "加载中……" },
   answeredWith: {
     en: "The agent responded with status {status}",
@@ -75,7 +59,6 @@ export const COMMON_MESSAGES = {
   tags: { en: "Tags", ru: "Теги", zh: "标签" },
   name: { en: "Name", ru: "Имя", zh: "名称" },
   kind: { en: "Type", ru: "Тип", zh: "类型" },
-  port: { en: "port {port}", ru: "порт {port}", zh: "端口 {port}" },
   history: { en: "History", ru: "История", zh: "历史" },
 
   save: { en: "Save", ru: "Сохранить", zh: "保存" },
@@ -151,4 +134,81 @@ export const COMMON_MESSAGES = {
     ru: "Перейти к обзору, сервисам, узлам, ключам, приложениям, кластеру, событиям",
     zh: "转到概览、服务、节点、键值、应用、集群、事件",
   },
+  filterIsExact: {
+    en: 'A word in quotation marks, such as "node-1", matches only a whole name',
+    ru: 'Слово в кавычках, например "node-1", совпадает только с именем целиком',
+    zh: '带引号的词（如 "node-1"）只匹配完整名称',
+  },
+  olderNotShown: {
+    en: "Older entries are not shown.",
+    ru: "Более ранние записи не показаны.",
+    zh: "未显示更早的记录。",
+  },
+  showMoreRows: { en: "Show more", ru: "Показать ещё", zh: "显示更多" },
+  inMaintenance: { en: "In maintenance", ru: "На обслуживании", zh: "维护中" },
+  maintenanceCount: { en: "{n} in maintenance", ru: "на обслуживании: {n}", zh: "{n} 个维护中" },
+  noSuchService: {
+    en: "No service with this name is registered.",
+    ru: "Сервис с таким именем не зарегистрирован.",
+    zh: "没有以此名称注册的服务。",
+  },
+  outputRecorded: {
+    en: "This output was recorded at {time}, {age} ago.",
+    ru: "Этот вывод записан в {time}, {age} назад.",
+    zh: "此输出记录于 {time}，即 {age}前。",
+  },
+  outputMayLag: {
+    en: "While the status stays the same, an agent reports a new output only every few minutes.",
+    ru: "Пока состояние не меняется, агент сообщает новый вывод лишь раз в несколько минут.",
+    zh: "状态不变时，代理每隔几分钟才报告一次新的输出。",
+  },
+  inMaintenanceOf: {
+    en: "{count} of {n} in maintenance",
+    ru: "{count} из {n} на обслуживании",
+    zh: "{n} 个中有 {count} 个维护中",
+  },
+  failingCount: {
+    en: "{n} with failing checks",
+    ru: "со сбоями проверок: {n}",
+    zh: "{n} 个检查失败",
+  },
+  startMaintenance: { en: "Start maintenance", ru: "Начать обслуживание", zh: "开始维护" },
+  endMaintenance: { en: "End maintenance", ru: "Завершить обслуживание", zh: "结束维护" },
+  startMaintenanceTitle: {
+    en: "Start the maintenance of {name}?",
+    ru: "Начать обслуживание {name}?",
+    zh: "开始维护 {name}？",
+  },
+  instanceMaintenanceEffect: {
+    en: "DNS and health queries stop returning this instance until you end the maintenance. It keeps running.",
+    ru: "DNS и запросы состояния перестанут возвращать этот экземпляр до завершения обслуживания. Сам он продолжит работать.",
+    zh: "在结束维护之前，DNS 和健康查询不再返回此实例。实例会继续运行。",
+  },
+  nodeMaintenanceEffect: {
+    en: "DNS and health queries stop returning all instances on this node until you end the maintenance. They keep running.",
+    ru: "DNS и запросы состояния перестанут возвращать все экземпляры на этом узле до завершения обслуживания. Сами они продолжат работать.",
+    zh: "在结束维护之前，DNS 和健康查询不再返回此节点上的任何实例。实例会继续运行。",
+  },
+  maintenanceReasonField: { en: "Reason", ru: "Причина", zh: "原因" },
+  maintenanceReason: {
+    en: "Planned maintenance: {reason}",
+    ru: "Плановое обслуживание: {reason}",
+    zh: "计划内维护：{reason}",
+  },
+  nodeMaintenanceReason: {
+    en: "Planned maintenance of its node: {reason}",
+    ru: "Плановое обслуживание его узла: {reason}",
+    zh: "所在节点的计划内维护：{reason}",
+  },
+  maintenanceHasBegun: {
+    en: "Someone else has already started the maintenance, and their reason stays.",
+    ru: "Обслуживание уже начал кто-то другой, и указанная им причина остаётся.",
+    zh: "他人已开始维护，其原因保持不变。",
+  },
+  maintenanceStarted: {
+    en: "entered planned maintenance",
+    ru: "выведен на плановое обслуживание",
+    zh: "进入计划内维护",
+  },
+  maintenanceEnded: { en: "left maintenance", ru: "вернулся с обслуживания", zh: "已结束维护" },
 } as const satisfies Record<string, LocalizedMessage>;

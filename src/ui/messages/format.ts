@@ -1,5 +1,6 @@
 import { ACL_MESSAGES } from "./access.ts";
 import { APPLICATION_MESSAGES } from "./applications.ts";
+import { CHANGE_MESSAGES } from "./changes.ts";
 import { CLUSTER_MESSAGES } from "./cluster.ts";
 import { COMMON_MESSAGES } from "./common.ts";
 import { COMPOSE_MESSAGES } from "./compose.ts";
@@ -18,6 +19,7 @@ import { WORK_MESSAGES } from "./work.ts";
 /** All UI messages in every language. */
 export const UI_MESSAGES = {
   ...COMMON_MESSAGES,
+  ...CHANGE_MESSAGES,
   ...NAVIGATION_MESSAGES,
   ...NOTIFICATION_MESSAGES,
   ...APPLICATION_MESSAGES,

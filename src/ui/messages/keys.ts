@@ -72,7 +72,6 @@ export const KV_MESSAGES = {
     zh: "此后已被再次写入，将跳过",
   },
   keysThatDiffer: { en: "keys: {count}", ru: "ключей: {count}", zh: "键数：{count}" },
-  keysNotShown: { en: "And {count} more.", ru: "И ещё {count}.", zh: "另有 {count} 个。" },
   keysReverted: {
     en: "Keys reverted: {count}",
     ru: "Восстановлено ключей: {count}",
@@ -87,11 +86,6 @@ export const KV_MESSAGES = {
   newValue: { en: "New value", ru: "Новое значение", zh: "新值" },
   emptyValue: { en: "(empty)", ru: "(пусто)", zh: "（空）" },
   whatChanges: { en: "Changes", ru: "Изменения", zh: "更改" },
-  changedMeanwhile: {
-    en: "This key was changed by someone else. The page now shows the new value; save again to replace it.",
-    ru: "Этот ключ тем временем изменил кто-то другой. На странице уже новое значение; сохраните ещё раз, чтобы заменить его.",
-    zh: "此键已被他人修改，页面已显示新值。再次保存将覆盖它。",
-  },
   notUndone: {
     en: "This key was changed by someone else, so nothing was undone.",
     ru: "Этот ключ тем временем изменил кто-то другой, поэтому отмена не выполнена.",
@@ -167,5 +161,73 @@ export const KV_MESSAGES = {
     en: "Restore the earlier value",
     ru: "Вернуть прежнее значение",
     zh: "恢复之前的值",
+  },
+  keyConflict: {
+    en: "This key was changed by someone else, so nothing was saved. The difference is now against their value.",
+    ru: "Этот ключ изменил кто-то другой, поэтому ничего не сохранено. Различия теперь показаны относительно нового значения.",
+    zh: "此键已被他人修改，因此未保存。现在显示的是与其新值的差异。",
+  },
+  notJsonTitle: {
+    en: "Save a value that is not valid JSON?",
+    ru: "Сохранить значение с ошибкой в JSON?",
+    zh: "要保存无效的 JSON 吗？",
+  },
+  notJsonEffect: {
+    en: "Programs that read this key as JSON will fail: {reason}",
+    ru: "Программы, читающие этот ключ как JSON, получат ошибку: {reason}",
+    zh: "将此键作为 JSON 读取的程序会出错：{reason}",
+  },
+  saveAnyway: { en: "Save anyway", ru: "Всё равно сохранить", zh: "仍然保存" },
+  keyNameIsInvalid: {
+    en: "A name cannot begin with a slash, have two in a row, or have a part that is . or ..",
+    ru: "Имя не может начинаться с косой черты, содержать две подряд или части . и ..",
+    zh: "名称不能以斜杠开头，不能包含连续的斜杠，也不能包含 . 或 .. 路径段",
+  },
+  keyNotAddressable: {
+    en: "A URL cannot name a key with a leading or doubled slash, or with . or .. as a part. Use a transaction for it.",
+    ru: "В URL нельзя указать ключ с начальной или двойной косой чертой либо с частями . и .. — используйте транзакцию.",
+    zh: "URL 无法表示以斜杠开头、包含连续斜杠或 . 及 .. 路径段的键。请使用事务。",
+  },
+  deleteHeldLock: {
+    en: "This key is a lock that is held. Deleting it lets another process take the lock, while its holder may still be working:",
+    ru: "Этот ключ — удерживаемая блокировка. После удаления её сможет взять другой процесс, хотя владелец, возможно, ещё работает:",
+    zh: "此键是正被持有的锁。删除后其他进程即可获取该锁，而持有者可能仍在工作：",
+  },
+  historyIsEmpty: {
+    en: "The history has no changes of this key. To keep them for longer, run kvorum kv retain.",
+    ru: "В истории нет изменений этого ключа. Чтобы хранить их дольше, выполните kvorum kv retain.",
+    zh: "历史中没有此键的更改。如需保留更久，请运行 kvorum kv retain。",
+  },
+  deleteFolder: { en: "Delete folder", ru: "Удалить папку", zh: "删除文件夹" },
+  keysToDelete: {
+    en: "Keys to delete: {n}",
+    ru: "Будет удалено ключей: {n}",
+    zh: "将删除的键：{n}",
+  },
+  deleteFolderEffect: {
+    en: "This also releases the locks among them. You can undo it while the history has the deletion, but locks do not return.",
+    ru: "Блокировки среди них будут сняты. Удаление можно отменить, пока оно есть в истории, но блокировки не вернутся.",
+    zh: "其中的锁也会被释放。只要历史中仍有此删除即可撤销，但锁不会恢复。",
+  },
+  folderDeleted: { en: "The folder was deleted.", ru: "Папка удалена.", zh: "文件夹已删除。" },
+  undoDeletion: { en: "Undo the deletion", ru: "Отменить удаление", zh: "撤销删除" },
+  recentDeletions: { en: "Recent deletions", ru: "Недавние удаления", zh: "最近的删除" },
+  noDeletions: { en: "The history has none.", ru: "В истории их нет.", zh: "历史中没有记录。" },
+  writtenAgainBlocks: {
+    en: "written again since, which prevents the undo",
+    ru: "изменён позже, что блокирует отмену",
+    zh: "此后已被再次写入，会阻止撤销",
+  },
+  undoIsRefused: {
+    en: "Nothing was undone, because these keys were written again or are locked:",
+    ru: "Ничего не отменено, потому что эти ключи изменены позже или заблокированы:",
+    zh: "以下键已被再次写入或已锁定，因此未撤销任何内容：",
+  },
+  changedPaths: { en: "Changed paths", ru: "Изменённые пути", zh: "更改的路径" },
+  absentValue: { en: "(absent)", ru: "(нет)", zh: "（无）" },
+  changeMessage: {
+    en: "Message for the history (optional)",
+    ru: "Сообщение для истории (необязательно)",
+    zh: "历史备注（可选）",
   },
 } as const satisfies Record<string, LocalizedMessage>;

@@ -109,4 +109,19 @@ export const SERVICE_MESSAGES = {
   currentVersion: { en: "Current", ru: "Текущая", zh: "当前版本" },
   neverHealthy: { en: "Incomplete rollout", ru: "Не развёрнута полностью", zh: "发布未完成" },
   rollBackTo: { en: "Roll back to {version}", ru: "Откатить к {version}", zh: "回滚到 {version}" },
+  scaledMeanwhile: {
+    en: "The service was scaled to {n} meanwhile, so nothing was changed.",
+    ru: "Тем временем число реплик стало {n}, поэтому ничего не изменено.",
+    zh: "该服务的副本数已被调整为 {n}，因此未做更改。",
+  },
+  scaleToZeroTitle: {
+    en: "Scale {name} to 0?",
+    ru: "Уменьшить {name} до 0 реплик?",
+    zh: "将 {name} 缩容到 0？",
+  },
+  scaleToZeroEffect: {
+    en: "All of its tasks stop, so it serves no requests.",
+    ru: "Все задачи сервиса остановятся, и он перестанет отвечать на запросы.",
+    zh: "其所有任务都将停止，不再处理任何请求。",
+  },
 } as const satisfies Record<string, LocalizedMessage>;

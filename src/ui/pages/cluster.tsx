@@ -1,15 +1,11 @@
-import { sendJson, useMutation } from "../api.ts";
-import {
-  ErrorMessage,
-  LoadingBoundary,
-  PageTitle,
-  PropertyList,
-  StatusBadge,
-  Table,
-} from "../components.tsx";
-import { useLiveQuery } from "../live.ts";
-import { IfWritable } from "../permissions.tsx";
+import { useContext } from "preact/hooks";
+import { sendChange } from "../changes/send.ts";
+import { LoadingBoundary, PageTitle, PropertyList, StatusBadge, Table } from "../components.tsx";
+import { CutList } from "../cut-list.tsx";
+import { ActionButton } from "../dialog.tsx";
+import { LeaderlessContext, useLiveQuery } from "../live.ts";
 import { buildHref } from "../router.ts";
+import { SiteContext } from "../site.ts";
 import { formatBytes, formatElapsed, formatNumber, type MessageKey, t } from "../text.ts";
 import { LoadPanel } from "./cluster-load.tsx";
 
@@ -34,10 +30,6 @@ interface Trace {
   readonly CommittedMs: number;
   readonly AppliedMs: number;
 }
-interface Health {
-  readonly Healthy: boolean;
-  readonly FailureTolerance: number;
-}
 interface Member {
   readonly Name: string;
   readonly Addr: string;
@@ -51,7 +43,6 @@ interface Suspicion {
 }
 interface ClusterData {
   readonly servers: readonly Server[];
-  readonly health: Health | undefined;
   readonly members: readonly Member[];
   readonly suspicions: readonly Suspicion[];
   readonly trace: Trace | undefined;
@@ -68,17 +59,16 @@ const TRACE = "v1/operator/kvorum/trace?wait=700ms";
  * with suspicions.
  */
 export function ClusterPage() {
+  const isLeaderless = useContext(LeaderlessContext);
   const live = useLiveQuery(
     [
       "v1/operator/kvorum/raft",
-      "v1/operator/autopilot/health",
       "v1/agent/members",
       "v1/agent/suspicions",
-      TRACE,
+      ...(isLeaderless ? [] : [TRACE]),
     ],
-    ([servers, health, members, suspicions, trace]): ClusterData => ({
+    ([servers, members, suspicions, trace]): ClusterData => ({
       servers: servers as readonly Server[],
-      health: health as Health | undefined,
       members: (members as readonly Member[] | undefined) ?? [],
       suspicions: (suspicions as readonly Suspicion[] | undefined) ?? [],
       trace: trace as Trace | undefined,
@@ -87,24 +77,10 @@ export function ClusterPage() {
   return (
     <>
       <PageTitle>{t("cluster")}</PageTitle>
+      <Status />
       <LoadingBoundary live={live}>
-        {({ servers, health, members, suspicions, trace }) => (
+        {({ servers, members, suspicions, trace }) => (
           <>
-            {health === undefined ? null : (
-              <PropertyList
-                of={[
-                  [
-                    t("state"),
-                    <StatusBadge
-                      key="state"
-                      status={health.Healthy ? "passing" : "critical"}
-                      word={t(health.Healthy ? "healthy" : "notHealthy")}
-                    />,
-                  ],
-                  [t("ifOneMoreFails"), t(health.FailureTolerance > 0 ? "goesOn" : "stopsWriting")],
-                ]}
-              />
-            )}
             <h2>{t("raftLog")}</h2>
             <Servers servers={servers} />
             <WriteTrace trace={trace} servers={servers} />
@@ -117,6 +93,34 @@ export function ClusterPage() {
   );
 }
 
+/** Shows the quorum as the overview does, which needs no leader. */
+function Status() {
+  const quorum = useContext(SiteContext).value?.Quorum;
+  if (quorum === undefined) return null;
+  const { Leader, Servers, FailureTolerance } = quorum;
+  if (Leader === "")
+    return (
+      <PropertyList
+        of={[[t("state"), <StatusBadge key="state" status="critical" word={t("no-leader")} />]]}
+      />
+    );
+  // The token may not read the servers.
+  if (Servers.length === 0) return null;
+  const isHealthy = Servers.every(({ Healthy }) => Healthy);
+  const word = t(isHealthy ? "healthy" : "notHealthy");
+  return (
+    <PropertyList
+      of={[
+        [
+          t("state"),
+          <StatusBadge key="state" status={isHealthy ? "passing" : "critical"} word={word} />,
+        ],
+        [t("ifOneMoreFails"), t(FailureTolerance > 0 ? "goesOn" : "stopsWriting")],
+      ]}
+    />
+  );
+}
+
 const ROLES = {
   leader: "leader",
   follower: "follower",
@@ -125,65 +129,54 @@ const ROLES = {
 } as const satisfies Record<string, MessageKey>;
 
 function Servers({ servers }: { readonly servers: readonly Server[] }) {
-  const [run, error] = useMutation();
+  const hasLeader = servers.some(({ Role }) => Role === "leader");
   const newest = Math.max(1, ...servers.map(({ LastIndex = 0 }) => LastIndex));
-  const transferLeadership = (server: Server): void =>
-    run(async () => {
-      if (confirm(t("handOverReally", { name: server.Node })))
-        await sendJson("PUT", `v1/operator/kvorum/transfer-leader?id=${server.ID}`);
-      return undefined;
-    });
   return (
-    <>
-      <Table
-        label={t("raftLog")}
-        heads={[t("server"), t("role"), t("term"), t("committed"), t("applied"), t("behind"), ""]}
-      >
-        {servers.map((server) => {
-          const {
-            ID,
-            Node,
-            Role,
-            Term = 0,
-            LastIndex = 0,
-            CommitIndex = 0,
-            AppliedIndex = 0,
-            Voter,
-          } = server;
-          if (Role === undefined)
-            return (
-              <tr key={ID}>
-                <th scope="row">{Node}</th>
-                <td colSpan={6}>
-                  <StatusBadge status="critical" word={t("doesNotAnswer")} />
-                </td>
-              </tr>
-            );
+    <Table
+      label={t("raftLog")}
+      heads={[t("server"), t("role"), t("term"), t("committed"), t("applied"), t("behind"), ""]}
+    >
+      {servers.map((server) => {
+        const {
+          ID,
+          Node,
+          Role,
+          Term = 0,
+          LastIndex = 0,
+          CommitIndex = 0,
+          AppliedIndex = 0,
+          Voter,
+        } = server;
+        if (Role === undefined)
           return (
             <tr key={ID}>
               <th scope="row">{Node}</th>
-              <td>
-                {Role === "leader" ? <b>{t("leader")}</b> : t(Voter ? ROLES[Role] : "learner")}
-              </td>
-              <td>{Term}</td>
-              <td>{formatNumber(CommitIndex)}</td>
-              <td>{formatNumber(AppliedIndex)}</td>
-              <td>{newest === LastIndex ? "–" : t("entries", { n: newest - LastIndex })}</td>
-              <td>
-                {Role === "leader" || !Voter ? null : (
-                  <IfWritable>
-                    <button type="button" onClick={() => transferLeadership(server)}>
-                      {t("letLead")}
-                    </button>
-                  </IfWritable>
-                )}
+              <td colSpan={6}>
+                <StatusBadge status="critical" word={t("doesNotAnswer")} />
               </td>
             </tr>
           );
-        })}
-      </Table>
-      <ErrorMessage text={error} />
-    </>
+        return (
+          <tr key={ID}>
+            <th scope="row">{Node}</th>
+            <td>{Role === "leader" ? <b>{t("leader")}</b> : t(Voter ? ROLES[Role] : "learner")}</td>
+            <td>{Term}</td>
+            <td>{formatNumber(CommitIndex)}</td>
+            <td>{formatNumber(AppliedIndex)}</td>
+            <td>{newest === LastIndex ? "–" : t("entries", { n: newest - LastIndex })}</td>
+            <td>
+              {Role === "leader" || !Voter || !hasLeader ? null : (
+                <ActionButton
+                  label={t("letLead")}
+                  title={t("handOverReally", { name: Node })}
+                  onSubmit={() => sendChange("leader-transfer", `?id=${ID}`)}
+                />
+              )}
+            </td>
+          </tr>
+        );
+      })}
+    </Table>
   );
 }
 
@@ -242,64 +235,61 @@ function WriteTrace({
 }
 
 const STATUS = ["", "alive", "leaving", "left", "failed"] as const;
-/** The maximum number of members, and of suspicions, that the page lists. */
-const MAX_SHOWN = 100;
+/** The number of members, and of suspicions, that the page lists at first. */
+const FIRST_SHOWN = 100;
 
 function Gossip({ members, suspicions }: Pick<ClusterData, "members" | "suspicions">) {
-  const [run, error] = useMutation();
-  const forceLeave = (name: string): void =>
-    run(async () => {
-      if (confirm(t("forgetReally", { name })))
-        await sendJson("PUT", `v1/agent/force-leave/${encodeURIComponent(name)}`);
-      return undefined;
-    });
-  const sorted = members
-    .toSorted((a, b) => b.Status - a.Status || a.Name.localeCompare(b.Name))
-    .slice(0, MAX_SHOWN);
+  const sorted = members.toSorted((a, b) => b.Status - a.Status || a.Name.localeCompare(b.Name));
   return (
     <section>
       <h2>{t("members")}</h2>
-      {suspicions.slice(0, MAX_SHOWN).map(({ Node, ForMs, Accusers }) => (
-        <p key={Node} class="notice">
-          <b>{Node}</b> {t("isSuspectedBy", { by: Accusers.join(", ") })} ({formatElapsed(ForMs)})
-        </p>
-      ))}
-      {suspicions.length > MAX_SHOWN ? (
-        <p class="empty">{t("moreNotShown", { n: suspicions.length - MAX_SHOWN })}</p>
-      ) : null}
-      <ErrorMessage text={error} />
-      <Table label={t("members")} heads={[t("name"), t("state"), t("address"), t("kind"), ""]}>
-        {sorted.map(({ Name, Addr, Status, Tags }) => {
-          const word = STATUS[Status] ?? "";
-          return (
-            <tr key={Name}>
-              <th scope="row">
-                <a href={buildHref("nodes", Name, "health-checks")}>{Name}</a>
-              </th>
-              <td>
-                <StatusBadge
-                  status={word === "failed" ? "critical" : word === "alive" ? "passing" : "none"}
-                  word={word === "" ? "–" : t(word)}
-                />
-              </td>
-              <td>{Addr}</td>
-              <td>{t(Tags["role"] === "consul" ? "server" : "client")}</td>
-              <td>
-                {word === "failed" ? (
-                  <IfWritable>
-                    <button type="button" onClick={() => forceLeave(Name)}>
-                      {t("forget")}
-                    </button>
-                  </IfWritable>
-                ) : null}
-              </td>
-            </tr>
-          );
-        })}
-      </Table>
-      {members.length > sorted.length ? (
-        <p class="empty">{t("moreNotShown", { n: members.length - sorted.length })}</p>
-      ) : null}
+      <CutList rows={suspicions} limit={FIRST_SHOWN}>
+        {(shown) =>
+          shown.map(({ Node, ForMs, Accusers }) => (
+            <p key={Node} class="notice">
+              <b>{Node}</b> {t("isSuspectedBy", { by: Accusers.join(", ") })} (
+              {formatElapsed(ForMs)})
+            </p>
+          ))
+        }
+      </CutList>
+      <CutList rows={sorted} limit={FIRST_SHOWN}>
+        {(shown) => <MemberTable members={shown} />}
+      </CutList>
     </section>
+  );
+}
+
+function MemberTable({ members }: Pick<ClusterData, "members">) {
+  return (
+    <Table label={t("members")} heads={[t("name"), t("state"), t("address"), t("kind"), ""]}>
+      {members.map(({ Name, Addr, Status, Tags }) => {
+        const word = STATUS[Status] ?? "";
+        return (
+          <tr key={Name}>
+            <th scope="row">
+              <a href={buildHref("nodes", Name, "health-checks")}>{Name}</a>
+            </th>
+            <td>
+              <StatusBadge
+                status={word === "failed" ? "critical" : word === "alive" ? "passing" : "none"}
+                word={word === "" ? "–" : t(word)}
+              />
+            </td>
+            <td>{Addr}</td>
+            <td>{t(Tags["role"] === "consul" ? "server" : "client")}</td>
+            <td>
+              {word === "failed" ? (
+                <ActionButton
+                  label={t("forget")}
+                  title={t("forgetReally", { name: Name })}
+                  onSubmit={() => sendChange("member-forget", encodeURIComponent(Name))}
+                />
+              ) : null}
+            </td>
+          </tr>
+        );
+      })}
+    </Table>
   );
 }

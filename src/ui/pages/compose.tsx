@@ -1,10 +1,14 @@
 import { legacyHookDecode } from "@exodus/bytes/encoding-browser.js";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { ResponseError, sendJson, useMutation } from "../api.ts";
+import { ResponseError, sendQuery } from "../api.ts";
+import { type Action, ActionForm, RunButton, useAction } from "../changes/action.tsx";
+import { useDraft } from "../changes/drafts.ts";
+import { sendChange } from "../changes/send.ts";
 import { ErrorMessage, PageTitle } from "../components.tsx";
 import { CodeEditor } from "../editor/editor.tsx";
 import { IfWritable } from "../permissions.tsx";
 import { useQueryParam } from "../router.ts";
+import { encodeBase64 } from "../rules.ts";
 import { formatBytes, t } from "../text.ts";
 import { buildApplicationHref } from "./application/identity.ts";
 import { type ComposeResponse, DiagnosticList, PlannedChangeList } from "./compose-plan.tsx";
@@ -47,10 +51,12 @@ interface Result extends ComposeResponse {
  */
 async function submit(form: Form, plan?: string): Promise<Result> {
   const files = Object.fromEntries(form.files.map(({ path, base64 }) => [path, base64]));
-  const path = `v1/workload/compose/${plan === undefined ? "plan" : "deploy"}`;
   try {
     const body = { ...form, name: form.name.trim(), files, plan };
-    const response = await sendJson<ComposeResponse>("POST", path, body);
+    const response =
+      plan === undefined
+        ? await sendQuery<ComposeResponse>("POST", "v1/workload/compose/plan", body)
+        : (await sendChange<ComposeResponse>("compose-deploy", "", body)).value;
     return { ...response, form, state: plan === undefined ? "planned" : "deployed" };
   } catch (error) {
     if (!(error instanceof ResponseError) || !error.body.startsWith("{")) throw error;
@@ -62,34 +68,28 @@ async function submit(form: Form, plan?: string): Promise<Result> {
 /** Page that validates a pasted Compose file, shows the plan and then deploys it. */
 export function ComposePage() {
   const [projectName] = useQueryParam("name");
-  const [form, setForm] = useState<Form>({ ...EMPTY_FORM, name: projectName });
+  const [emptyForm] = useState<Form>({ ...EMPTY_FORM, name: projectName });
+  const slot = useDraft<Form>();
+  const form = slot.value ?? emptyForm;
   const [result, setResult] = useState<Result>();
-  const [isBusy, setBusy] = useState(false);
-  const [run, error] = useMutation();
+  const action = useAction();
   const [selection, setSelection] = useState<{ readonly line: number }>();
-  const change = (fields: Partial<Form>): void => setForm((now) => ({ ...now, ...fields }));
-  const send = (plan?: string): void =>
-    run(async () => {
-      const paths = form.files.map(({ path }) => path);
-      const name = paths.find((path, index) => paths.indexOf(path) !== index);
-      if (name !== undefined) return t("composeSamePath", { name });
-      setBusy(true);
-      setResult(await submit(form, plan).finally(() => setBusy(false)));
-      return undefined;
-    });
+  const change = (fields: Partial<Form>): void => slot.set({ ...(slot.read() ?? form), ...fields });
+  const send = async (plan?: string): Promise<void> => {
+    const paths = form.files.map(({ path }) => path);
+    const name = paths.find((path, index) => paths.indexOf(path) !== index);
+    if (name !== undefined) throw new Error(t("composeSamePath", { name }));
+    const outcome = await submit(form, plan);
+    if (outcome.state === "deployed" && slot.read() === form) slot.set(form, false);
+    setResult(outcome);
+  };
   // Keep errors visible while the user edits the form. Hide a plan as soon as the form changes,
   // because the plan no longer matches.
   const shown = result?.state === "invalid" || result?.form === form ? result : undefined;
   return (
     <>
       <PageTitle>{t("deployCompose")}</PageTitle>
-      <form
-        class="fields compose"
-        onSubmit={(event) => {
-          event.preventDefault();
-          if (!isBusy) send();
-        }}
-      >
+      <ActionForm class="fields compose" action={action} onSubmit={() => send()}>
         <div class="fields">
           <div>
             {t("composeFile")}
@@ -103,27 +103,28 @@ export function ComposePage() {
           </div>
           <TextFilePicker onText={(compose) => change({ compose })} />
         </div>
-        <Options form={form} onChange={change} />
-      </form>
+        <Options action={action} form={form} onChange={change} />
+      </ActionForm>
       {shown === undefined ? null : (
         <ResultView
           result={shown}
-          isBusy={isBusy}
+          action={action}
           onDeploy={() => send(shown.plan)}
           onSelectLine={(line) => setSelection({ line })}
         />
       )}
-      <ErrorMessage text={error} />
+      <ErrorMessage text={action.error} />
     </>
   );
 }
 
 interface OptionsProps {
+  readonly action: Action;
   readonly form: Form;
   readonly onChange: (fields: Partial<Form>) => void;
 }
 
-function Options({ form, onChange }: OptionsProps) {
+function Options({ action, form, onChange }: OptionsProps) {
   return (
     <div class="fields">
       <label>
@@ -153,26 +154,26 @@ function Options({ form, onChange }: OptionsProps) {
         />
         {t("composeRemoveOrphans")}
       </label>
-      <button type="submit" class="main">
+      <RunButton action={action} tone="main">
         {t("composeShowPlan")}
-      </button>
+      </RunButton>
     </div>
   );
 }
 
 interface ResultProps {
   readonly result: Result;
-  readonly isBusy: boolean;
-  readonly onDeploy: () => void;
+  readonly action: Action;
+  readonly onDeploy: () => Promise<void>;
   readonly onSelectLine: (line: number) => void;
 }
 
-function ResultView({ result, isBusy, onDeploy, onSelectLine }: ResultProps) {
+function ResultView({ result, action, onDeploy, onSelectLine }: ResultProps) {
   const { state, form, diagnostics, objects = [], project: name = "" } = result;
   const section = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => section.current?.focus(), [result]);
   const isDeployed = state === "deployed";
-  const hasChanges = objects.some(({ action }) => action !== "unchanged");
+  const hasChanges = objects.some((object) => object.action !== "unchanged");
   const list = { diagnostics, source: form.compose, onSelectLine };
   return (
     <div ref={section} class="result" tabIndex={-1}>
@@ -193,9 +194,9 @@ function ResultView({ result, isBusy, onDeploy, onSelectLine }: ResultProps) {
       ) : null}
       {state === "invalid" || isDeployed ? null : hasChanges ? (
         <IfWritable>
-          <button type="button" class="main" disabled={isBusy} onClick={onDeploy}>
+          <RunButton action={action} tone="main" onRun={onDeploy}>
             {t("composeDeploy")}
-          </button>
+          </RunButton>
         </IfWritable>
       ) : (
         <p>{t("composeUpToDate")}</p>
@@ -218,8 +219,7 @@ function decodeText(bytes: Uint8Array): string | undefined {
 }
 
 async function readAddedFile(file: File): Promise<ComposeAttachment> {
-  const bytes = new Uint8Array(await file.arrayBuffer());
-  const base64 = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+  const base64 = encodeBase64(new Uint8Array(await file.arrayBuffer()));
   return { name: file.name, path: file.name, size: file.size, base64 };
 }
 

@@ -1,10 +1,12 @@
 import type { JournalEventJson } from "../../model/index.ts";
 import { PageTitle, ToggleGroup } from "../components.tsx";
-import { type JournalStreamState, useJournal, useJournalHistory } from "../journal.ts";
+import { CutList, CutNotice, useLimit } from "../cut-list.tsx";
+import { useJournal } from "../journal.ts";
+import { type LiveQueryState, useFetched } from "../live.ts";
 import { buildHref, buildServiceHref, useQueryParam } from "../router.ts";
-import type { HealthStatus } from "../rules.ts";
+import { type HealthStatus, isMaintenanceCheck } from "../rules.ts";
 import { explain, formatElapsed, formatTime, type MessageKey, t } from "../text.ts";
-import { buildKeyHref } from "./keys.tsx";
+import { buildKeyHref, buildUndoHref } from "./keys/paths.tsx";
 import { buildLogsHref } from "./service/logs.tsx";
 
 /** The filter categories and the event kinds in each. */
@@ -19,12 +21,19 @@ const LANES = {
   keys: ["laneKeys", "key"],
 } as const satisfies Record<string, readonly [MessageKey, string]>;
 type Lane = keyof typeof LANES;
+type Events = readonly JournalEventJson[];
+
+const FIRST_EVENTS = 200;
+const FIRST_SERVICE_EVENTS = 20;
+/** The agent returns no more events than this in one response. */
+const MAX_EVENTS = 5_000;
 
 /** A timeline of recent events as observed by this server. */
 export function EventsPage() {
   const [chosen, choose] = useQueryParam("show");
   const lane = Object.hasOwn(LANES, chosen) ? (chosen as Lane) : undefined;
-  const journal = useJournal(lane === undefined ? "" : `kind=${LANES[lane][1]}`);
+  const [limit, raiseLimit] = useLimit(FIRST_EVENTS, MAX_EVENTS);
+  const journal = useJournal(lane === undefined ? "" : `kind=${LANES[lane][1]}`, limit);
   return (
     <>
       <PageTitle>{t("events")}</PageTitle>
@@ -34,31 +43,12 @@ export function EventsPage() {
         at={chosen}
         onChange={(each) => choose(each === lane ? "" : each)}
       />
-      <TimeLine journal={journal} />
+      <TimeLine journal={journal} limit={MAX_EVENTS} />
+      {journal.value?.length === limit ? <CutNotice remaining="some" onMore={raiseLimit} /> : null}
       <p class="hint">
         {t("sameForCurl")} <code>curl -N …/v1/agent/journal?follow</code>
       </p>
     </>
-  );
-}
-
-interface HistoryProps {
-  readonly kind: JournalEventJson["Kind"];
-  readonly isWanted: (event: JournalEventJson) => boolean;
-  /** The history is refetched when this value changes. */
-  readonly version: string;
-}
-
-/** The timeline of events for one object. */
-export function EventHistory({ kind, isWanted, version }: HistoryProps) {
-  const events = useJournalHistory(`kind=${kind}&limit=1000`, version)
-    .filter(isWanted)
-    .slice(0, 50);
-  return (
-    <section>
-      <h2>{t("history")}</h2>
-      <TimeLine journal={{ state: "live", events }} />
-    </section>
   );
 }
 
@@ -70,35 +60,46 @@ export function ServiceEvents({
   readonly name: string;
   readonly version: string;
 }) {
-  const events = useJournalHistory(`service=${encodeURIComponent(name)}&limit=20`, version);
+  const [limit, raiseLimit] = useLimit(FIRST_SERVICE_EVENTS, MAX_EVENTS);
+  const query = new URLSearchParams({ service: name, limit: String(limit) });
+  const journal = useFetched<Events>(`v1/agent/journal?${query}`, version);
   return (
     <section>
       <h2>{t("events")}</h2>
-      <TimeLine journal={{ state: "live", events }} />
+      <TimeLine journal={{ ...journal, value: journal.value?.toReversed() }} limit={MAX_EVENTS} />
+      {journal.value?.length === limit ? <CutNotice remaining="some" onMore={raiseLimit} /> : null}
     </section>
   );
 }
 
-function TimeLine({ journal: { events, state, error } }: { readonly journal: JournalStreamState }) {
-  if (state === "refused")
-    return <p class="notice">{error?.status === 403 ? t("mayNotSee") : error?.message}</p>;
+interface TimeLineProps {
+  /** The events, ordered from newest to oldest. */
+  readonly journal: LiveQueryState<Events>;
+  readonly limit: number;
+}
+
+export function TimeLine({ journal: { value: events, error, status }, limit }: TimeLineProps) {
+  if (events === undefined)
+    return <p class="empty">{status === 403 ? t("mayNotSee") : error || t("loading")}</p>;
+  if (events.length === 0) return <p class="empty">{t("nothingHappened")}</p>;
   return (
-    <>
-      {state === "lost" ? <p class="notice">{t("notUpToDate")}</p> : null}
-      {events.length === 0 && state !== "lost" ? (
-        <p class="empty">{t(state === "loading" ? "loading" : "nothingHappened")}</p>
-      ) : null}
-      <ol class="timeline">
-        {collapseRepeats(events).map(({ event, times, since }) => (
-          <li key={event.FirstID ?? event.ID} class={getEventStatus(event)}>
-            <time dateTime={event.Time} title={formatElapsed(Date.now() - Date.parse(event.Time))}>
-              {formatTime(Date.parse(event.Time))}
-            </time>
-            <EventLine event={event} times={times} since={since} />
-          </li>
-        ))}
-      </ol>
-    </>
+    <CutList rows={collapseRepeats(events)} limit={limit}>
+      {(shown) => (
+        <ol class="timeline">
+          {shown.map(({ event, times, since }) => (
+            <li key={event.FirstID ?? event.ID} class={getEventStatus(event)}>
+              <time
+                dateTime={event.Time}
+                title={formatElapsed(Date.now() - Date.parse(event.Time))}
+              >
+                {formatTime(Date.parse(event.Time))}
+              </time>
+              <EventLine event={event} times={times} since={since} />
+            </li>
+          ))}
+        </ol>
+      )}
+    </CutList>
   );
 }
 
@@ -121,6 +122,7 @@ function collapseRepeats(events: readonly JournalEventJson[]): readonly Repeats[
       event.Change,
       event.Key,
       event.Service,
+      event.ServiceID,
       event.Node,
       event.Name,
       event.Status,
@@ -135,7 +137,11 @@ function collapseRepeats(events: readonly JournalEventJson[]): readonly Repeats[
   return lines;
 }
 
-function getEventStatus({ Kind, Change, Status, Planned }: JournalEventJson): HealthStatus {
+const isMaintenance = ({ CheckID = "" }: JournalEventJson): boolean => isMaintenanceCheck(CheckID);
+
+function getEventStatus(event: JournalEventJson): HealthStatus {
+  const { Kind, Change, Status, Planned } = event;
+  if (isMaintenance(event)) return "none";
   if (Kind === "check")
     return Status === "passing" ? "passing" : Status === "warning" ? "warning" : "critical";
   if (Kind === "instance") return Change === "expired" ? "critical" : "none";
@@ -235,8 +241,15 @@ function formatDetails({ ServiceID, Node, Container, ExitCode }: JournalEventJso
   return parts.length === 0 ? "" : ` (${parts.join(", ")})`;
 }
 
+function describeCheckChange(event: JournalEventJson): string {
+  const { Status, Name: name = "" } = event;
+  if (isMaintenance(event))
+    return t(Status === "passing" ? "maintenanceEnded" : "maintenanceStarted");
+  return t(lookUpTextName(CHECK, Status) ?? "checkCritical", { name });
+}
+
 function EventText({ event }: { readonly event: JournalEventJson }) {
-  const { Kind, Node = "", Service = "", Key = "", Name = "", Term = 0, Change = "" } = event;
+  const { Kind, Node = "", Service = "", Key = "", Term = 0, Change = "" } = event;
   const translate = (name: MessageKey | undefined, values = {}): string =>
     name === undefined ? Change : t(name, values);
   switch (Kind) {
@@ -278,7 +291,7 @@ function EventText({ event }: { readonly event: JournalEventJson }) {
           >
             {Service || Node}
           </a>{" "}
-          {translate(lookUpTextName(CHECK, event.Status) ?? "checkCritical", { name: Name })}
+          {describeCheckChange(event)}
           {Service === "" ? null : formatDetails(event)}
         </>
       );
@@ -318,7 +331,13 @@ function EventText({ event }: { readonly event: JournalEventJson }) {
     case "key":
       return (
         <>
-          {Change === "delete-tree" ? <b>{Key}</b> : <a href={buildKeyHref(Key, "edit")}>{Key}</a>}{" "}
+          <a
+            href={
+              Change === "delete-tree" ? buildUndoHref(Key, String(event.Index)) : buildKeyHref(Key)
+            }
+          >
+            {Key || "/"}
+          </a>{" "}
           {translate(lookUpTextName(KEY, Change))}
         </>
       );

@@ -1,39 +1,33 @@
-import {
-  Breadcrumbs,
-  LoadingBoundary,
-  PageTitle,
-  PropertyList,
-  StatusBadge,
-} from "../components.tsx";
+import { Breadcrumbs, LoadingBoundary, PageTitle, PropertyList } from "../components.tsx";
+import { HealthBadge } from "../health.tsx";
+import { buildListPath, type ListPageData } from "../list.tsx";
 import { useLiveQuery } from "../live.ts";
 import { buildHref, buildServiceHref } from "../router.ts";
-import { formatTags, getInstanceTitle, getWorstStatus, type ServiceInstance } from "../rules.ts";
+import { formatTags, type ServiceInstance } from "../rules.ts";
 import { t } from "../text.ts";
-import { HealthCheckList } from "./checks.tsx";
-import { EventHistory } from "./events.tsx";
+import { ChecksAndHistory } from "./checks.tsx";
+import type { InstanceRow } from "./instance-list.tsx";
+import { MaintenanceActions } from "./maintenance.tsx";
 
-const formatInstanceAddress = ({ Node, Service }: ServiceInstance): string => {
-  const host = Service.Address || Node.Address;
-  return Service.Port === 0 ? host : `${host.includes(":") ? `[${host}]` : host}:${Service.Port}`;
-};
-
-/** Page for one service instance, with its health checks and their history. */
-export function InstancePage({
-  name,
-  node,
-  id,
-}: {
+interface InstancePageProps {
   readonly name: string;
   readonly node: string;
   readonly id: string;
-}) {
+}
+
+/** Page for one service instance, with its health checks and their history. */
+export function InstancePage({ name, node, id }: InstancePageProps) {
   const query = new URLSearchParams({ filter: `Node.Node == ${JSON.stringify(node)}` });
-  const path = `v1/health/service/${encodeURIComponent(name)}?${query}`;
-  const live = useLiveQuery([path], ([instances]) => ({
-    instance: (instances as readonly ServiceInstance[]).find(
-      ({ Node, Service }) => Node.Node === node && Service.ID === id,
-    ),
-  }));
+  const live = useLiveQuery(
+    [
+      `v1/health/service/${encodeURIComponent(name)}?${query}`,
+      buildListPath("instances", { node, name: id }),
+    ],
+    ([instances, list]) => ({
+      instance: (instances as readonly ServiceInstance[]).find(({ Service }) => Service.ID === id),
+      row: (list as ListPageData<InstanceRow> | undefined)?.Rows[0],
+    }),
+  );
   return (
     <>
       <Breadcrumbs
@@ -42,39 +36,36 @@ export function InstancePage({
           [name, buildServiceHref(name)],
         ]}
       />
-      <PageTitle>{live.value?.instance ? getInstanceTitle(live.value.instance) : id}</PageTitle>
+      <PageTitle>{live.value?.row?.Task ?? id}</PageTitle>
       <LoadingBoundary live={live}>
-        {({ instance }) =>
-          instance === undefined ? (
+        {({ instance, row }) =>
+          instance === undefined || row === undefined ? (
             <p class="empty">{t("noSuchThing")}</p>
           ) : (
             <>
-              <PropertyList
-                of={[
-                  [
-                    t("state"),
-                    <StatusBadge key="state" status={getWorstStatus(instance.Checks)} />,
-                  ],
-                  [t("address"), formatInstanceAddress(instance)],
-                  [
-                    t("node"),
-                    <a key="node" href={buildHref("nodes", node, "health-checks")}>
-                      {node}
-                    </a>,
-                  ],
-                  ["ID", id],
-                  [t("tags"), formatTags(instance.Service.Tags) || "–"],
-                  ...Object.entries(instance.Service.Meta ?? {}),
-                ]}
-              />
-              <HealthCheckList checks={instance.Checks} />
-              <EventHistory
-                kind="check"
-                version={instance.Checks.map(({ Status }) => Status).join()}
-                isWanted={(event) =>
-                  event.Node === node && (event.Service === name || event.Service === "")
-                }
-              />
+              <div class="card summary">
+                <PropertyList
+                  of={[
+                    [t("state"), <HealthBadge key="state" health={row} />],
+                    [t("address"), row.Address],
+                    [
+                      t("node"),
+                      <a key="node" href={buildHref("nodes", node, "health-checks")}>
+                        {node}
+                      </a>,
+                    ],
+                    ["ID", id],
+                    [t("tags"), formatTags(row.Tags) || "–"],
+                    ...Object.entries(instance.Service.Meta ?? {}),
+                  ]}
+                />
+                <MaintenanceActions
+                  node={node}
+                  instance={instance.Service}
+                  checks={instance.Checks}
+                />
+              </div>
+              <ChecksAndHistory node={node} serviceId={id} checks={instance.Checks} />
             </>
           )
         }

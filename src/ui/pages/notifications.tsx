@@ -5,7 +5,8 @@ import type {
   ReceiverStatus,
   SilenceStatus,
 } from "../../model/index.ts";
-import { sendJson, useMutation } from "../api.ts";
+import { type GetField, RunButton, useAction } from "../changes/action.tsx";
+import { sendChange } from "../changes/send.ts";
 import {
   ErrorMessage,
   LoadingBoundary,
@@ -28,9 +29,6 @@ const URL_EXAMPLES: Readonly<Record<ReceiverStatus["Type"], string>> = {
   heartbeat: "https://monitor.example.com/ping/ID",
 };
 
-const buildPath = (kind: "receiver" | "test" | "silence", name: string): string =>
-  `v1/notify/${kind}/${encodeURIComponent(name)}`;
-
 /** Lists and changes the receivers of notifications, and the silences. */
 export function NotificationsPage() {
   const live = useLiveQuery(["v1/notify"], ([status]) => status as NotificationStatus);
@@ -52,17 +50,14 @@ export function NotificationsPage() {
 }
 
 function ReceiverTable({ receivers }: { readonly receivers: readonly ReceiverStatus[] }) {
-  const [run, error] = useMutation();
+  const action = useAction();
   const [success, setSuccess] = useState("");
-  const test = async (name: string): Promise<string | undefined> => {
+  const test = async (name: string): Promise<void> => {
     setSuccess("");
-    const { Delivered, Response: response } = await sendJson<DeliveryResult>(
-      "POST",
-      buildPath("test", name),
-    );
-    if (!Delivered) return t("testNotDelivered", { name, response });
-    setSuccess(t("testDelivered", { name, response }));
-    return undefined;
+    const { value } = await sendChange<DeliveryResult>("receiver-test", encodeURIComponent(name));
+    const values = { name, response: value.Response };
+    if (!value.Delivered) throw new Error(t("testNotDelivered", values));
+    setSuccess(t("testDelivered", values));
   };
   if (receivers.length === 0) return <p class="empty panel">{t("noReceivers")}</p>;
   return (
@@ -88,15 +83,15 @@ function ReceiverTable({ receivers }: { readonly receivers: readonly ReceiverSta
             </td>
             <td>
               <IfWritable>
-                <button type="button" onClick={() => run(() => test(name))}>
+                <RunButton action={action} onRun={() => test(name)}>
                   {t("sendTest")}
-                </button>
+                </RunButton>
               </IfWritable>
               <ActionButton
                 label={t("remove")}
                 title={t("confirmAction", { action: t("remove"), name })}
                 tone="danger"
-                onSubmit={() => sendJson("DELETE", buildPath("receiver", name))}
+                onSubmit={() => sendChange("receiver-remove", encodeURIComponent(name))}
               >
                 <p>{t("removeReceiverEffect")}</p>
               </ActionButton>
@@ -105,15 +100,15 @@ function ReceiverTable({ receivers }: { readonly receivers: readonly ReceiverSta
         ))}
       </Table>
       <p role="status">{success}</p>
-      <ErrorMessage text={error} />
+      <ErrorMessage text={action.error} />
     </>
   );
 }
 
 function AddReceiverButton() {
   const [type, setType] = useState<ReceiverStatus["Type"]>("webhook");
-  const save = (getField: (name: string) => string): Promise<unknown> =>
-    sendJson("PUT", buildPath("receiver", getField("Name")), {
+  const save = (getField: GetField): Promise<unknown> =>
+    sendChange("receiver-add", encodeURIComponent(getField("Name")), {
       ...Object.fromEntries(
         ["URL", "Secret", "From", "Delay", "UIURL"].map((name) => [name, getField(name)]),
       ),
@@ -184,10 +179,8 @@ function AddReceiverButton() {
 }
 
 function SilenceTable({ silences }: { readonly silences: readonly SilenceStatus[] }) {
-  const [run, error] = useMutation();
-  const end = async (match: string): Promise<undefined> => {
-    await sendJson("DELETE", buildPath("silence", match));
-  };
+  const action = useAction();
+  const end = (match: string) => sendChange("silence-end", encodeURIComponent(match));
   if (silences.length === 0) return <p class="empty panel">{t("noSilences")}</p>;
   return (
     <>
@@ -199,23 +192,24 @@ function SilenceTable({ silences }: { readonly silences: readonly SilenceStatus[
             <td class="reason">{Comment}</td>
             <td>
               <IfWritable>
-                <button type="button" onClick={() => run(() => end(Match))}>
+                <RunButton action={action} onRun={() => end(Match)}>
                   {t("endSilence")}
-                </button>
+                </RunButton>
               </IfWritable>
             </td>
           </tr>
         ))}
       </Table>
-      <ErrorMessage text={error} />
+      <ErrorMessage text={action.error} />
     </>
   );
 }
 
 function AddSilenceButton({ silences }: { readonly silences: readonly SilenceStatus[] }) {
   const [added, setAdded] = useState<SilenceStatus>();
-  const save = async (getField: (name: string) => string): Promise<void> => {
-    const silence = await sendJson<SilenceStatus>("PUT", buildPath("silence", getField("Match")), {
+  const save = async (getField: GetField): Promise<void> => {
+    const match = encodeURIComponent(getField("Match"));
+    const { value: silence } = await sendChange<SilenceStatus>("silence-add", match, {
       Duration: getField("Duration"),
       Comment: getField("Comment"),
     });

@@ -1,24 +1,23 @@
 import type { Explanation, ProblemCode } from "../../model/index.ts";
 import type { ServiceCondition } from "../../model/workload/index.ts";
-import { StatusBadge } from "../components.tsx";
 import { ConditionBadge } from "../condition.tsx";
+import { type Health, HealthBadge } from "../health.tsx";
 import { Icon } from "../icons.tsx";
 import { type ListDefinition, ListPage } from "../list.tsx";
 import { IfWritable } from "../permissions.tsx";
 import { ReplicaCount } from "../replica-count.tsx";
 import { buildHref, buildServiceHref, useQueryParam } from "../router.ts";
-import { formatTags, type HealthStatus } from "../rules.ts";
+import { formatTags } from "../rules.ts";
 import { explain, t } from "../text.ts";
 import { useOverview } from "./overview/data.ts";
 import { getProblemTitle } from "./overview/problems.tsx";
 
-interface ServiceRow {
+interface ServiceRow extends Health {
   readonly Name: string;
-  readonly Status: HealthStatus;
-  readonly Reason: string;
   readonly Tags: readonly string[];
   readonly Instances: number;
   readonly Sick: number;
+  readonly InMaintenance?: number;
   /** The remaining fields are set only for services that the orchestrator runs. */
   readonly Image?: string;
   readonly Running?: number;
@@ -37,8 +36,8 @@ export const SERVICE_LIST: ListDefinition<ServiceRow> = {
     {
       head: "state",
       kind: "status",
-      cell: ({ Condition, Status }) =>
-        Condition ? <ConditionBadge condition={Condition} /> : <StatusBadge status={Status} />,
+      cell: (row) =>
+        row.Condition ? <ConditionBadge condition={row.Condition} /> : <HealthBadge health={row} />,
     },
     { head: "name", kind: "name", cell: ({ Name }) => Name },
     {
@@ -90,10 +89,11 @@ function formatReason({ Problem, Reason, Explanation }: ServiceRow): string {
   return [getProblemTitle(Problem), explain(Explanation, Reason)].filter(Boolean).join(": ");
 }
 
-function renderCount({ Instances, Sick, Running, Desired }: ServiceRow) {
+function renderCount({ Instances, Sick, InMaintenance = 0, Running, Desired }: ServiceRow) {
   if (Running !== undefined && typeof Desired === "number")
     return <ReplicaCount running={Running} desired={Desired} />;
-  return Sick > 0 && Instances > 1
-    ? t("sickOf", { sick: Sick, n: Instances })
-    : t("instances", { n: Instances });
+  if (Instances > 1 && Sick > 0) return t("sickOf", { sick: Sick, n: Instances });
+  if (Instances > 1 && InMaintenance > 0)
+    return t("inMaintenanceOf", { count: InMaintenance, n: Instances });
+  return t("instances", { n: Instances });
 }

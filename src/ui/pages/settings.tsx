@@ -18,10 +18,7 @@ export function SettingsPage() {
           {t("language")}
           <select
             defaultValue={getStoredLanguage()}
-            onChange={(event) => {
-              setLanguage(event.currentTarget.value);
-              notifyNavigation();
-            }}
+            onChange={(event) => setLanguage(event.currentTarget.value).then(notifyNavigation)}
           >
             <option value="">{t("asBrowser")}</option>
             {Object.entries(LANGUAGES).map(([code, name]) => (

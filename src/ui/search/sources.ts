@@ -1,5 +1,5 @@
 // Finds objects by name. Each source applies the caller's ACLs and returns a few rows.
-import { fetchJson, ResponseError } from "../api.ts";
+import { fetchJson, hasStatus } from "../api.ts";
 import type { IconName } from "../icons.tsx";
 import type { ListPageData } from "../list.tsx";
 import {
@@ -12,8 +12,6 @@ import { matchesFilter } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
 
 const MAX_HITS_PER_SOURCE = 5;
-/** A list also matches tags and addresses, so more rows are fetched and then ranked by name. */
-const FETCHED_ROWS = 30;
 /** Only this many keys are searched for any part of their name. The rest are found by prefix. */
 const SCANNED_KEYS = 2_000;
 
@@ -38,7 +36,7 @@ function createListSource(
   toHit: (row: { readonly ID: string; readonly Name: string }) => SearchHit,
 ): Source {
   return async (search, signal) => {
-    const query = new URLSearchParams({ search, sort: "name", limit: String(FETCHED_ROWS) });
+    const query = new URLSearchParams({ search, sort: "name", limit: String(MAX_HITS_PER_SOURCE) });
     const { value } = await fetchJson<ListPageData<Parameters<typeof toHit>[0]>>(
       `v1/internal/ui/list/${list}?${query}`,
       { signal },
@@ -101,7 +99,7 @@ async function searchKeys(text: string, signal: AbortSignal): Promise<readonly S
 
 /** Rethrows an error unless it means that the caller can see no such objects. */
 function ignoreHidden(error: unknown): undefined {
-  if (error instanceof ResponseError && [403, 404].includes(error.status)) return undefined;
+  if (hasStatus(error, 403, 404)) return undefined;
   throw error;
 }
 

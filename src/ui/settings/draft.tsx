@@ -5,7 +5,9 @@ import type {
   ServiceSpec,
   VersionedSpec,
 } from "../../model/workload/index.ts";
-import { ResponseError, sendJson, useMutation } from "../api.ts";
+import { ResponseError, sendQuery } from "../api.ts";
+import { type Action, ActionForm, RunButton, useAction } from "../changes/action.tsx";
+import { sendChange } from "../changes/send.ts";
 import { ErrorMessage, ToggleGroup } from "../components.tsx";
 import { DIFF_CONTEXT_LINES, DiffView } from "../editor/diff-view.tsx";
 import { CodeEditor } from "../editor/editor.tsx";
@@ -14,8 +16,6 @@ import { t } from "../text.ts";
 import { hasPlaceholder, isSecretName, type SecretMask } from "./secret-mask.ts";
 import { changeContainer, splitVariable, syncImageLabel, syncPullPolicy } from "./specs.ts";
 import { formatSpecs, parseSpecs } from "./yaml.ts";
-
-/** The number of unchanged lines that a diff shows around a change. */
 
 /** The user's edits, in which passwords are still hidden. */
 type Draft = { readonly specs: readonly ServiceSpec[] } | { readonly yaml: string };
@@ -28,44 +28,43 @@ interface Plan {
   readonly objects: readonly AppliedObject[];
 }
 
-interface DraftEditorProps {
+/** An edit in progress. */
+export interface SpecEdit {
   /** The services as they were when the edit began. */
   readonly base: readonly VersionedSpec[];
+  /** Knows the passwords that the draft's placeholders stand for. */
+  readonly mask: SecretMask;
+  readonly draft: Draft;
+}
+
+interface DraftEditorProps {
+  readonly edit: SpecEdit;
   /** The services as they are now. */
   readonly current: readonly VersionedSpec[];
-  readonly mask: SecretMask;
-  readonly onRestart: () => void;
+  readonly onChange: (draft: Draft) => void;
+  readonly onRestart: () => Promise<void>;
   readonly onClose: (isDeployed: boolean) => void;
 }
 
 /** Edits services in a form or as YAML, shows the plan, and deploys it in one transaction. */
-export function DraftEditor({ base, current, mask, onRestart, onClose }: DraftEditorProps) {
+export function DraftEditor({
+  edit,
+  current,
+  onChange: setDraft,
+  onRestart,
+  onClose,
+}: DraftEditorProps) {
+  const { base, mask, draft } = edit;
   const originals = base.map(({ spec }) => spec);
-  const [draft, setDraft] = useState<Draft>(() => ({ specs: mask.hide(originals) }));
   const [plan, setPlan] = useState<Plan>();
-  const [isBusy, setBusy] = useState(false);
-  const [run, error] = useMutation();
+  const action = useAction();
   const format = (specs: readonly ServiceSpec[]): string =>
     formatSpecs(mask.hide(specs), { sortKeys: true });
   const [before, now] = [format(originals), format(current.map(({ spec }) => spec))];
 
-  /** Runs an action on the edited specs, or reports why they cannot be read. */
-  const withSpecs = (action: (specs: readonly ServiceSpec[]) => Promise<void> | void): void =>
-    run(async () => {
-      let specs: readonly ServiceSpec[];
-      try {
-        specs = "specs" in draft ? draft.specs : parseSpecs(draft.yaml, originals);
-      } catch (failure) {
-        return (failure as Error).message;
-      }
-      setBusy(true);
-      try {
-        await action(specs);
-        return undefined;
-      } finally {
-        setBusy(false);
-      }
-    });
+  /** Returns the edited specs. Throws if the YAML is invalid. */
+  const readSpecs = (): readonly ServiceSpec[] =>
+    "specs" in draft ? draft.specs : parseSpecs(draft.yaml, originals);
   const showPlan = async (edited: readonly ServiceSpec[]): Promise<void> => {
     const specs = mask
       .reveal(edited)
@@ -85,13 +84,7 @@ export function DraftEditor({ base, current, mask, onRestart, onClose }: DraftEd
   };
   return (
     <>
-      <form
-        class="spec-editor"
-        onSubmit={(event) => {
-          event.preventDefault();
-          if (!isBusy) withSpecs(showPlan);
-        }}
-      >
+      <ActionForm class="spec-editor" action={action} onSubmit={() => showPlan(readSpecs())}>
         <ToggleGroup
           label={t("editMode")}
           of={[
@@ -99,7 +92,7 @@ export function DraftEditor({ base, current, mask, onRestart, onClose }: DraftEd
             ["yaml", t("editYaml")],
           ]}
           at={"specs" in draft ? "form" : "yaml"}
-          onChange={(mode) => withSpecs((specs) => switchMode(specs, mode))}
+          onChange={(mode) => action.run(() => switchMode(readSpecs(), mode))}
         />
         {"specs" in draft ? (
           draft.specs.map((spec, at) => (
@@ -118,32 +111,32 @@ export function DraftEditor({ base, current, mask, onRestart, onClose }: DraftEd
           />
         )}
         <p class="line">
-          <button type="submit" class="main">
+          <RunButton action={action} tone="main">
             {t("composeShowPlan")}
-          </button>
+          </RunButton>
           <button type="button" onClick={() => onClose(false)}>
             {t("cancel")}
           </button>
         </p>
-      </form>
-      {now !== before && !isBusy ? (
+      </ActionForm>
+      {now !== before && !action.isBusy ? (
         <>
           <p class="notice">{t("specChangedMeanwhile")}</p>
           <DiffView before={before} after={now} context={DIFF_CONTEXT_LINES} />
-          <button type="button" onClick={onRestart}>
+          <RunButton action={action} onRun={onRestart}>
             {t("editCurrent")}
-          </button>
+          </RunButton>
         </>
       ) : plan?.draft === draft ? (
         <PlanView
           plan={plan}
           before={before}
           after={format(plan.specs)}
-          isBusy={isBusy}
-          onDeploy={() => withSpecs(() => deploy(plan.specs))}
+          action={action}
+          onDeploy={() => deploy(plan.specs)}
         />
       ) : null}
-      <ErrorMessage text={error} />
+      <ErrorMessage text={action.error} />
     </>
   );
 }
@@ -157,7 +150,8 @@ async function apply(
   const expectedVersions = base.map(({ id, version }) => ({ id, version }));
   const request = { services: specs, expectedVersions, dryRun };
   try {
-    return (await sendJson<ApplyResult>("POST", "v1/workload/apply", request)).objects;
+    if (dryRun) return (await sendQuery<ApplyResult>("POST", "v1/workload/apply", request)).objects;
+    return (await sendChange<ApplyResult>("service-edit", "", request)).value.objects;
   } catch (error) {
     if (!(error instanceof ResponseError)) throw error;
     const isOutdated = error.body.includes('"out-of-sequence"');
@@ -166,7 +160,7 @@ async function apply(
       /request\.services\.(\d+)/,
       (path, at) => specs[at]?.Name ?? path,
     );
-    throw new ResponseError(error.status, isOutdated ? t("specOutdated") : message);
+    throw new Error(isOutdated ? t("specOutdated") : message);
   }
 }
 
@@ -174,14 +168,14 @@ interface PlanViewProps {
   readonly plan: Plan;
   readonly before: string;
   readonly after: string;
-  readonly isBusy: boolean;
-  readonly onDeploy: () => void;
+  readonly action: Action;
+  readonly onDeploy: () => Promise<void>;
 }
 
-function PlanView({ plan, before, after, isBusy, onDeploy }: PlanViewProps) {
+function PlanView({ plan, before, after, action, onDeploy }: PlanViewProps) {
   const section = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => section.current?.focus(), [plan]);
-  const changed = plan.objects.filter(({ action }) => action !== "unchanged");
+  const changed = plan.objects.filter((object) => object.action !== "unchanged");
   // The leader's list of changes may contain passwords, so the diff takes its place.
   const objects = changed.map(({ changes = [], warnings, ...object }) => {
     const replacesTasks = changes.some(({ path }) => path.startsWith("TaskTemplate."));
@@ -198,9 +192,9 @@ function PlanView({ plan, before, after, isBusy, onDeploy }: PlanViewProps) {
         <>
           <PlannedChangeList title={t("specPlan")} objects={objects} isDeployed={false} />
           <DiffView before={before} after={after} context={DIFF_CONTEXT_LINES} />
-          <button type="button" class="main" disabled={isBusy} onClick={onDeploy}>
+          <RunButton action={action} tone="main" onRun={onDeploy}>
             {t("composeDeploy")}
-          </button>
+          </RunButton>
         </>
       )}
     </div>

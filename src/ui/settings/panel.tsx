@@ -8,7 +8,9 @@ import type {
   ServiceSpec,
   VersionedSpec,
 } from "../../model/workload/index.ts";
-import { fetchJson, useMutation } from "../api.ts";
+import { fetchJson } from "../api.ts";
+import { RunButton, useAction } from "../changes/action.tsx";
+import { useDraft } from "../changes/drafts.ts";
 import { ErrorMessage, LoadingBoundary, PropertyList } from "../components.tsx";
 import { CodeEditor } from "../editor/editor.tsx";
 import { useLiveQuery } from "../live.ts";
@@ -17,7 +19,7 @@ import { IfWritable } from "../permissions.tsx";
 import { shortenImage } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
 import { formatResources } from "../usage/format.ts";
-import { DraftEditor } from "./draft.tsx";
+import { DraftEditor, type SpecEdit } from "./draft.tsx";
 import { hasPlaceholder, SecretMask } from "./secret-mask.ts";
 import { quoteArgument } from "./specs.ts";
 import { formatSpecs } from "./yaml.ts";
@@ -40,35 +42,34 @@ export function SettingsPanel({ services, children }: SettingsPanelProps) {
     POLL_INTERVAL_MS,
   );
   const mask = useMemo(() => new SecretMask(), []);
-  const [base, setBase] = useState<readonly VersionedSpec[]>();
+  const slot = useDraft<SpecEdit>();
   const [deployed, setDeployed] = useState(false);
-  const [run, error] = useMutation();
+  const action = useAction();
   // The polled specs can be a moment old, as they are just after a deployment.
-  const startEditing = (): void =>
-    run(async () => {
-      const responses = await Promise.all(paths.map((path) => fetchJson<VersionedSpec>(path)));
-      setBase(responses.map(({ value }) => value).filter(({ spec }) => isEditable(spec)));
-      return undefined;
-    });
-  if (base !== undefined)
+  const startEditing = async (): Promise<void> => {
+    const responses = await Promise.all(paths.map((path) => fetchJson<VersionedSpec>(path)));
+    const base = responses.map(({ value }) => value).filter(({ spec }) => isEditable(spec));
+    slot.set({ base, mask, draft: { specs: mask.hide(base.map(({ spec }) => spec)) } }, false);
+  };
+  const edit = slot.value;
+  if (edit !== undefined)
     return (
       <>
-        <RedeployNotice specs={base.map(({ spec }) => spec)} />
+        <RedeployNotice specs={edit.base.map(({ spec }) => spec)} />
         <DraftEditor
-          key={base}
-          base={base}
-          current={base.map(
+          key={edit.base}
+          edit={edit}
+          current={edit.base.map(
             (old) =>
               live.value?.find(({ id, version }) => id === old.id && version > old.version) ?? old,
           )}
-          mask={mask}
+          onChange={(draft) => slot.set({ ...edit, draft })}
           onRestart={startEditing}
           onClose={(isDeployed) => {
-            setBase(undefined);
+            slot.discard();
             setDeployed(isDeployed);
           }}
         />
-        <ErrorMessage text={error} />
       </>
     );
   return (
@@ -78,9 +79,9 @@ export function SettingsPanel({ services, children }: SettingsPanelProps) {
           <p class="line">
             {current.some(({ spec }) => isEditable(spec)) ? (
               <IfWritable>
-                <button type="button" class="main" onClick={startEditing}>
+                <RunButton action={action} tone="main" onRun={startEditing}>
                   {t("edit")}
-                </button>
+                </RunButton>
               </IfWritable>
             ) : (
               t("editKubernetesObject")
@@ -88,7 +89,7 @@ export function SettingsPanel({ services, children }: SettingsPanelProps) {
             {children}
             <span role="status">{deployed ? t("specDeployed") : ""}</span>
           </p>
-          <ErrorMessage text={error} />
+          <ErrorMessage text={action.error} />
           <SpecList specs={mask.hide(current.map(({ spec }) => spec))} />
         </>
       )}

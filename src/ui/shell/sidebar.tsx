@@ -1,11 +1,12 @@
 import { useContext, useEffect, useState } from "preact/hooks";
 import { isTyping } from "../components.tsx";
 import { Icon, type IconName, LOGO_URL } from "../icons.tsx";
-import { getConnectionStatus } from "../live.ts";
+import { useOwnToken } from "../login.tsx";
 import { buildHref, navigate, useRoute } from "../router.ts";
 import { SearchButton } from "../search/dialog.tsx";
 import { SiteContext } from "../site.ts";
-import { formatElapsed, type MessageKey, t } from "../text.ts";
+import { type MessageKey, t } from "../text.ts";
+import { FreshnessIndicator } from "./freshness.tsx";
 
 interface MenuEntry {
   readonly path: string;
@@ -117,7 +118,8 @@ export function Sidebar({ hasWorkloads }: { readonly hasWorkloads: boolean }) {
           </details>
         ) : null}
       </nav>
-      <ConnectionIndicator />
+      <FreshnessIndicator />
+      <TokenInUse />
     </header>
   );
 }
@@ -146,22 +148,14 @@ function MenuGroup({
   );
 }
 
-/** The data is marked as stale after this long without a response. */
-const STALE_AFTER_MS = 16_000;
-
-/** Shows whether the data is live, or how long the agent has been unreachable. */
-function ConnectionIndicator() {
-  const [now, setNow] = useState(Date.now());
-  useEffect(() => {
-    const timer = setInterval(() => setNow(Date.now()), 1_000);
-    return () => clearInterval(timer);
-  }, []);
-  const { at, isLost } = getConnectionStatus();
-  const isStale = at > 0 && (isLost || now - at > STALE_AFTER_MS);
+/** Names the token that this tab uses. */
+function TokenInUse() {
+  const token = useOwnToken();
+  if (token === undefined) return null;
   return (
-    <span class={`age ${isStale ? "old" : ""}`} role="status">
-      {at === 0 ? "" : isStale ? t("notReachedFor", { time: formatElapsed(now - at) }) : t("live")}
-    </span>
+    <a class="own-token" href={buildHref("setting")}>
+      {t("loggedInAs", { name: token.Description || token.AccessorID.slice(0, 8) })}
+    </a>
   );
 }
 

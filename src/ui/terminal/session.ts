@@ -3,7 +3,7 @@ import "./adopted-style.ts";
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import type { StreamFrame, StreamRequest, StreamSendResult } from "../../model/workload/index.ts";
-import { fetchJson, ResponseError, sendJson, sendRequest } from "../api.ts";
+import { fetchJson, ResponseError, sendQuery, sendRequest } from "../api.ts";
 import { decodeBase64 } from "../rules.ts";
 import { t } from "../text.ts";
 import { createLineInput } from "./line-input.ts";
@@ -126,7 +126,7 @@ class BrowserStream {
 
   /** Resolves once the task's node has accepted the stream. */
   static async open(request: StreamRequest): Promise<BrowserStream> {
-    const { key } = await sendJson<{ key: string }>("POST", "v1/workload/streams", request);
+    const { key } = await sendQuery<{ key: string }>("POST", "v1/workload/streams", request);
     return new BrowserStream(key);
   }
 

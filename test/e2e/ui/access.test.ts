@@ -4,7 +4,8 @@ import type { Page } from "playwright-core";
 import { Cluster } from "../../support/cluster.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
-import { useBrowser } from "./fixture.ts";
+import { assertAccessible } from "./accessibility.ts";
+import { click, logIn, useBrowser } from "./fixture.ts";
 import { getUiUrl, send } from "./requests.ts";
 
 const ADMIN = "0f6f4c3e-6d5b-4a39-9c1e-3b7a52d8e901";
@@ -76,6 +77,64 @@ describe("the forms of tokens, policies and roles", { timeout: 300_000 }, () => 
       const { Hash, ModifyIndex } = saved;
       assert.deepEqual(saved, { ...created, Description: "new", Hash, ModifyIndex });
     }
+  });
+
+  it("report a conflict instead of overwriting another change, unless that is chosen", async (t) => {
+    for (const [kind, area, body, theirs] of [
+      ["policy", "policies", { Name: "shared" }, { Rules: 'key "vault" { policy = "deny" }' }],
+      ["role", "roles", { Name: "shared" }, { Policies: [{ Name: "shared" }] }],
+      ["token", "tokens", {}, { Roles: [{ Name: "shared" }] }],
+    ] as const) {
+      const created = await call(`PUT ${kind}`, body);
+      const path = `${kind}/${created["AccessorID"] ?? created["ID"]}`;
+      const page = await openForm(t, path.replace(kind, area));
+      if (page === undefined) return;
+      await page.getByLabel("Description").fill("mine");
+      const changed = await call(`PUT ${path}`, { ...body, ...theirs, Description: "theirs" });
+      for (const _ of ["first", "second"]) {
+        await page.getByLabel("Description").press("Enter");
+        await waitForAlert(page, "changed by someone else");
+        await page.locator(".diff .removed", { hasText: "theirs" }).waitFor();
+      }
+      assert.deepEqual(await call(`GET ${path}`), changed);
+      await page.getByRole("button", { name: "Overwrite their change" }).click();
+      await page.waitForURL(new RegExp(`${area}$`));
+      const saved = await call(`GET ${path}`);
+      const { Hash, ModifyIndex } = saved;
+      assert.deepEqual(saved, { ...changed, Description: "mine", Hash, ModifyIndex });
+    }
+  });
+
+  it("find a token by its ID, show its limits, and warn before deleting the one in use", async (t) => {
+    const { AccessorID = "", SecretID = "" } = await call("PUT token", {
+      Description: "deploy bot",
+      ExpirationTTL: "1h",
+      Policies: [{ Name: "global-management" }],
+      ServiceIdentities: [{ ServiceName: "shop" }],
+    });
+    const page = await openPage(t, getUiUrl(server, "settings"));
+    if (page === undefined) return;
+    await logIn(page, SecretID);
+    await page.getByRole("link", { name: "Logged in as deploy bot" }).waitFor();
+    await page.goto(getUiUrl(server, `dc1/acls/tokens?filter=${AccessorID}`));
+    await page.getByRole("link", { name: /deploy bot.*service shop · expires/ }).click();
+    await page.getByRole("definition").getByText("service shop").waitFor();
+    await assertAccessible(page);
+    await click(page, "Delete");
+    await page.getByRole("dialog").getByText("This tab is logged in with this token").waitFor();
+  });
+
+  it("do not offer to use a token whose secret is hidden", async (t) => {
+    await call("PUT policy", { Name: "auditor", Rules: 'acl = "read"' });
+    const auditor = await call("PUT token", { Policies: [{ Name: "auditor" }] });
+    const other = await call("PUT token", {});
+    const page = await openPage(t, getUiUrl(server, "settings"));
+    if (page === undefined) return;
+    await logIn(page, auditor["SecretID"] ?? "");
+    await page.getByText("You are logged in").waitFor();
+    await page.goto(getUiUrl(server, `dc1/acls/tokens/${other["AccessorID"]}`));
+    await page.getByText("Your token may not read it").waitFor();
+    assert.equal(await page.getByRole("button", { name: "Use in this tab" }).count(), 0);
   });
 
   it("refuse to drop the rules of a legacy token", async (t) => {

@@ -45,8 +45,10 @@ describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
       await click(page, "Show difference");
     };
     await pickDelete();
+    await page.getByText("shop/b · written again since, which prevents the undo").waitFor();
     await click(page, "Undo");
     await page.getByText("Keys reverted: 0").waitFor();
+    await page.getByText("Nothing was undone").waitFor();
     await click(page, "Close");
     await pickDelete();
     await page.getByRole("checkbox", { name: "Revert the other keys" }).check();
@@ -122,7 +124,7 @@ describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
     const page = await open(t, url("dc1/kv/config/create"));
     if (page === undefined) return;
     const create = async (value: string): Promise<void> => {
-      await page.getByRole("textbox", { name: "New key" }).fill("motd");
+      await page.getByRole("textbox", { name: "Name" }).fill("motd");
       await page.getByRole("textbox", { name: "Value" }).fill(value);
       await page.getByRole("button", { name: "Create" }).click();
     };
@@ -165,7 +167,8 @@ describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
     if (page === undefined) return;
     await page.getByRole("link", { name: /far.*Leader/ }).waitFor();
     await page.getByRole("link", { name: "Keys", exact: true }).click();
-    await page.getByRole("textbox", { name: "New key" }).fill("region");
+    await click(page, "New key");
+    await page.getByRole("textbox", { name: "Name" }).fill("region");
     await page.getByRole("textbox", { name: "Value" }).fill("south");
     await page.getByRole("button", { name: "Create" }).click();
     await page.getByRole("heading", { name: "region" }).waitFor();

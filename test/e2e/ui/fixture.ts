@@ -31,7 +31,11 @@ export function useBrowser(): OpenPage {
     browser = await openBrowser();
   });
   afterEach(async () => {
-    for (const context of browser?.contexts() ?? []) await context.close();
+    for (const context of browser?.contexts() ?? []) {
+      // A route's handler that is still forwarding a request fails when its page closes.
+      for (const page of context.pages()) await page.unrouteAll({ behavior: "ignoreErrors" });
+      await context.close();
+    }
     assert.deepEqual(errors.splice(0), []);
   });
   after(() => browser?.close());
@@ -97,6 +101,11 @@ export class DevAgent {
 /** Presses the button with exactly this name. */
 export function click(scope: Page | Locator, name: string): Promise<void> {
   return scope.getByRole("button", { name, exact: true }).click();
+}
+
+export async function logIn(page: Page, token: string): Promise<void> {
+  await page.getByLabel("Token", { exact: true }).fill(token);
+  await click(page, "Log in");
 }
 
 /** Presses Tab until the target has focus. Fails if it is unreachable by keyboard. */

@@ -124,9 +124,11 @@ describe("the web UI", { timeout: 600_000 }, () => {
     await at.getByText("− 20").waitFor();
     await at.getByRole("button", { name: "Save" }).click();
     await at.getByText(/This key was changed by someone else/).waitFor();
+    await at.keyboard.press("Enter");
+    await at.getByText(/This key was changed by someone else/).waitFor();
     assert.equal(await value("config/limit"), "20");
 
-    await at.getByRole("button", { name: "Save" }).click();
+    await at.getByRole("button", { name: "Overwrite their change" }).click();
     await at.getByRole("button", { name: "Undo" }).click();
     await until(
       "the previous value is restored",
@@ -270,11 +272,12 @@ describe("the web UI", { timeout: 600_000 }, () => {
     const node = at.getByRole("list", { name: "Nodes" }).getByRole("link");
     await node.waitFor();
     await agent?.kill();
-    await at.getByText(/may be out of date/).waitFor();
-    await at.getByText(/No connection for/).waitFor();
+    const banner = at.getByRole("region", { name: "Out of date" });
+    await banner.getByText("The agent cannot be reached").waitFor();
+    await banner.getByText(/The data is from .* ago/).waitFor();
     assert.ok(await node.isVisible());
     await startAgent();
-    await at.getByText(/may be out of date/).waitFor({ state: "hidden" });
+    await banner.waitFor({ state: "hidden" });
   });
 
   async function value(key: string): Promise<string> {

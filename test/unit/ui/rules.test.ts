@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diffLines } from "../../../src/ui/diff.ts";
+import { findJsonError, isAddressable } from "../../../src/ui/pages/keys/value-rules.ts";
 import {
   decodeTextValue,
-  getWorstStatus,
+  getCheckStatus,
   type HealthCheck,
   matchesFilter,
   sortUnhealthyFirst,
@@ -21,12 +22,11 @@ const check = (Status: string, Output = "", Name = "http"): HealthCheck => ({
 });
 
 describe("UI helpers", () => {
-  it("sorts unhealthy items first and reports the worst status", () => {
-    assert.equal(getWorstStatus([check("passing"), check("warning")]), "warning");
-    assert.equal(getWorstStatus([]), "none");
+  it("sorts unhealthy items first and counts an unknown status as critical", () => {
+    assert.equal(getCheckStatus(check("unknown")), "critical");
     const sorted = sortUnhealthyFirst(
       [check("passing", "", "b"), check("critical", "", "z"), check("passing", "", "a")],
-      (one) => getWorstStatus([one]),
+      getCheckStatus,
       ({ Name }) => Name,
     );
     assert.deepEqual(
@@ -51,6 +51,41 @@ describe("UI helpers", () => {
       ],
       [true, false, true],
     );
+  });
+
+  it("matches a word in quotation marks only against a whole text", () => {
+    const found = ["node-1", "node-10", "a-node-1"].filter((name) =>
+      matchesFilter('"NODE-1"', ["eu", name]),
+    );
+    assert.deepEqual(found, ["node-1"]);
+  });
+
+  it("accepts only the names of keys that a URL leaves as they are", () => {
+    const names = [
+      "a",
+      "a/b/",
+      "a/.b",
+      "a../b",
+      "",
+      "/",
+      "/a",
+      "a//b",
+      "a//",
+      "../x",
+      "a/./b",
+      "a/../",
+    ];
+    assert.deepEqual(names.filter(isAddressable), ["a", "a/b/", "a/.b", "a../b"]);
+  });
+
+  it("finds a syntax error only in an edit of a JSON document", () => {
+    const isDoubted = (key: string, before: string, after: string): boolean =>
+      findJsonError(key, before, after) !== undefined;
+    assert.ok(isDoubted("a", '{"color": "red"}', '{"color": "blue",, }'));
+    assert.ok(isDoubted("a", "\ufeff[1]\r\n", "[1"));
+    assert.ok(isDoubted("a.json", "", "{"));
+    assert.ok(!isDoubted("a", "10", "ten"));
+    assert.ok(!isDoubted("a", "{}", "\ufeff[]"));
   });
 
   it("marks lines as added, removed or unchanged", () => {

@@ -1,12 +1,19 @@
 import { useState } from "preact/hooks";
 import type { ApplicationDetails, ApplicationService } from "../../../model/workload/index.ts";
-import { fetchJson, ResponseError, sendJson, useMutation } from "../../api.ts";
+import { fetchJson, hasStatus } from "../../api.ts";
+import { RunButton, useAction } from "../../changes/action.tsx";
+import { sendChange } from "../../changes/send.ts";
 import { ErrorMessage } from "../../components.tsx";
 import { ActionButton, ActionDialog, Dialog } from "../../dialog.tsx";
 import { IfWritable } from "../../permissions.tsx";
 import { buildHref, navigate } from "../../router.ts";
 import { t } from "../../text.ts";
-import { hasRollouts, isServiceReadOnly, restartService } from "../service/actions.tsx";
+import {
+  hasRollouts,
+  isServiceReadOnly,
+  restartService,
+  setRunState,
+} from "../service/actions.tsx";
 import { buildApplicationPath, parseApplicationId } from "./identity.ts";
 import { ObjectNames } from "./objects.tsx";
 
@@ -32,7 +39,7 @@ export function ApplicationActions({
       label: t("startService"),
       effect: t("startApplicationEffect"),
       targets: stoppable.filter(({ Suspended }) => Suspended),
-      run: (targets: Services) => setRunState(targets, "start"),
+      run: (targets: Services) => setRunState(listIds(targets), "start"),
     },
     {
       label: t("restartService"),
@@ -46,7 +53,7 @@ export function ApplicationActions({
       label: t("stopApplication"),
       effect: t("stopApplicationEffect"),
       targets: stoppable.filter(({ Suspended }) => !Suspended),
-      run: (targets: Services) => setRunState(targets, "stop"),
+      run: (targets: Services) => setRunState(listIds(targets), "stop"),
     },
   ];
   return (
@@ -73,12 +80,7 @@ export function ApplicationActions({
   );
 }
 
-function setRunState(services: Services, action: "start" | "stop"): Promise<void> {
-  return sendJson("POST", "v1/workload/run-state", {
-    serviceIds: services.map(({ ID }) => ID),
-    action,
-  });
-}
+const listIds = (services: Services): readonly string[] => services.map(({ ID }) => ID);
 
 async function restartServices(services: Services): Promise<void> {
   for (const service of services) await restartService(service);
@@ -88,34 +90,33 @@ async function restartServices(services: Services): Promise<void> {
 function RemoveButton({ id }: { readonly id: string }) {
   const [reviewed, setReviewed] = useState<ApplicationDetails>();
   const [warnings, setWarnings] = useState<readonly string[]>([]);
-  const [run, error] = useMutation();
+  const action = useAction();
   const path = buildApplicationPath(id);
   const leave = (): void => navigate(buildHref("applications"));
-  const review = async (): Promise<undefined> => {
+  const review = async (): Promise<void> => {
     setReviewed((await fetchJson<ApplicationDetails>(`${path}?objects`)).value);
   };
   const remove = async (index: number, removesVolumes: boolean): Promise<void> => {
     try {
-      const { Warnings } = await sendJson<{ Warnings: string[] }>(
-        "DELETE",
-        `${path}?cas=${index}&volumes=${removesVolumes}`,
-      );
+      const target = `${encodeURIComponent(id)}?cas=${index}&volumes=${removesVolumes}`;
+      const { Warnings } = (await sendChange<{ Warnings: string[] }>("application-remove", target))
+        .value;
       if (Warnings.length === 0) leave();
       else setWarnings(Warnings);
     } catch (failure) {
-      if (!(failure instanceof ResponseError) || failure.status !== 409) throw failure;
+      if (!hasStatus(failure, 409)) throw failure;
       await review();
-      throw new ResponseError(failure.status, t("applicationChanged"));
+      throw new Error(t("applicationChanged"));
     }
   };
   return (
     <>
       <IfWritable>
-        <button type="button" class="danger" onClick={() => run(review)}>
+        <RunButton action={action} tone="danger" onRun={review}>
           {t("remove")}
-        </button>
+        </RunButton>
       </IfWritable>
-      <ErrorMessage text={error} />
+      <ErrorMessage text={action.error} />
       {reviewed === undefined ? null : (
         <ActionDialog
           label={t("remove")}

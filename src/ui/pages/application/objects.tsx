@@ -1,12 +1,13 @@
 import type { ApplicationDetails, ApplicationObject } from "../../../model/workload/index.ts";
 import { PropertyList, Section } from "../../components.tsx";
+import { CutList } from "../../cut-list.tsx";
 import { useLiveQuery } from "../../live.ts";
 import { buildHref } from "../../router.ts";
 import { t } from "../../text.ts";
 import { buildApplicationPath } from "./identity.ts";
 
 const POLL_INTERVAL_MS = 10_000;
-const MAX_NAMES_PER_KIND = 50;
+const FIRST_NAMES_PER_KIND = 50;
 
 /** Links to the objects of an application, other than its services. */
 export function ObjectSection({ id }: { readonly id: string }) {
@@ -39,19 +40,21 @@ export function ObjectNames({ objects, hasLinks = false }: ObjectNamesProps) {
     <PropertyList
       of={[...groups].map(([kind, members]) => [
         kind,
-        <ul key={kind} class="chips">
-          {members
-            .toSorted((a, b) => a.Title.localeCompare(b.Title))
-            .slice(0, MAX_NAMES_PER_KIND)
-            .map((object) => (
-              <li key={object.Name}>
-                {hasLinks ? <a href={buildObjectHref(object)}>{object.Title}</a> : object.Title}
-              </li>
-            ))}
-          {members.length > MAX_NAMES_PER_KIND ? (
-            <li>{t("moreNotShown", { n: members.length - MAX_NAMES_PER_KIND })}</li>
-          ) : null}
-        </ul>,
+        <CutList
+          key={kind}
+          rows={members.toSorted((a, b) => a.Title.localeCompare(b.Title))}
+          limit={FIRST_NAMES_PER_KIND}
+        >
+          {(shown) => (
+            <ul class="chips">
+              {shown.map((object) => (
+                <li key={object.Name}>
+                  {hasLinks ? <a href={buildObjectHref(object)}>{object.Title}</a> : object.Title}
+                </li>
+              ))}
+            </ul>
+          )}
+        </CutList>,
       ])}
     />
   );

@@ -1,4 +1,3 @@
-import { useRef } from "preact/hooks";
 import type { ClusterProblem } from "../../../model/index.ts";
 import type { ApplicationDetails, ApplicationService } from "../../../model/workload/index.ts";
 import {
@@ -10,6 +9,7 @@ import {
   Tabs,
 } from "../../components.tsx";
 import { ConditionBadge } from "../../condition.tsx";
+import { CutList } from "../../cut-list.tsx";
 import { ListSection } from "../../list.tsx";
 import { useLiveQuery } from "../../live.ts";
 import { LogViewer } from "../../logs/viewer.tsx";
@@ -39,7 +39,7 @@ const TABS = [
   { path: "configuration", label: "configurationTab", Content: Configuration },
 ] as const;
 
-const MAX_ROWS = 200;
+const FIRST_SHOWN = 200;
 
 interface TabProps {
   readonly application: ApplicationDetails;
@@ -55,18 +55,14 @@ export function ApplicationPage({ segments }: { readonly segments: readonly stri
     ([details]) => details as ApplicationDetails,
     POLL_INTERVAL_MS,
   );
-  // A brief server error, as during an election, must not discard a draft or a log.
-  const lastKnown = useRef(live.value);
-  lastKnown.current = live.value ?? lastKnown.current;
-  const { current: known } = lastKnown;
   const isTenant = useIsTenant();
   return (
     <NamespaceContext.Provider value={parseApplicationId(id).namespace}>
       <Breadcrumbs of={[[t("applications"), buildHref("applications")]]} />
-      <PageTitle actions={known && <ApplicationActions application={known} />}>
+      <PageTitle actions={live.value && <ApplicationActions application={live.value} />}>
         {parseApplicationId(id).name || id}
       </PageTitle>
-      <LoadingBoundary live={{ ...live, value: known }}>
+      <LoadingBoundary live={live}>
         {(application) => (
           <>
             <p class="subtitle status">
@@ -185,25 +181,26 @@ function explainUnmergeable(count: number) {
 function WorkloadTable({ services }: { readonly services: readonly ApplicationService[] }) {
   if (services.length === 0) return null;
   const getRank = ({ Condition }: ApplicationService): number => Number(Condition === "running");
-  const shown = services.toSorted((a, b) => getRank(a) - getRank(b)).slice(0, MAX_ROWS);
+  const ranked = services.toSorted((a, b) => getRank(a) - getRank(b));
   return (
     <Section title={t("services")} count={services.length}>
-      <Table label={t("services")} heads={[t("name"), t("kind"), t("state")]}>
-        {shown.map(({ ID, Condition, Owner: { Kind, Namespace, Name } }) => (
-          <tr key={ID}>
-            <th scope="row">
-              <a href={buildHref("kubernetes", Kind, Namespace, Name)}>{Name}</a>
-            </th>
-            <td>{Kind}</td>
-            <td>
-              <ConditionBadge condition={Condition} />
-            </td>
-          </tr>
-        ))}
-      </Table>
-      {services.length > MAX_ROWS ? (
-        <p class="empty">{t("moreNotShown", { n: services.length - MAX_ROWS })}</p>
-      ) : null}
+      <CutList rows={ranked} limit={FIRST_SHOWN}>
+        {(shown) => (
+          <Table label={t("services")} heads={[t("name"), t("kind"), t("state")]}>
+            {shown.map(({ ID, Condition, Owner: { Kind, Namespace, Name } }) => (
+              <tr key={ID}>
+                <th scope="row">
+                  <a href={buildHref("kubernetes", Kind, Namespace, Name)}>{Name}</a>
+                </th>
+                <td>{Kind}</td>
+                <td>
+                  <ConditionBadge condition={Condition} />
+                </td>
+              </tr>
+            ))}
+          </Table>
+        )}
+      </CutList>
     </Section>
   );
 }

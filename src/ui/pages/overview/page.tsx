@@ -1,4 +1,4 @@
-import type { ComponentChildren } from "preact";
+import { type ComponentChildren, Fragment } from "preact";
 import type { ClusterOverview, NodeUsage, OverviewQuorum } from "../../../model/index.ts";
 import type { ApplicationSummary } from "../../../model/workload/index.ts";
 import { LoadingBoundary, PageTitle, Section, StatusBadge } from "../../components.tsx";
@@ -19,7 +19,7 @@ import { NodeNoteTable, ServerTable, WarningTable } from "./evidence.tsx";
 import { getClusterLoad, getUtilization, joinNodesWithUsage, type NodeWithUsage } from "./load.ts";
 import { ProblemList } from "./problems.tsx";
 import { RolloutList } from "./rollouts.tsx";
-import { ClusterTopologyView } from "./topology.tsx";
+import { ClusterTopologyView, getNodeState, type NodeState } from "./topology.tsx";
 
 const MAX_TILES = 5;
 
@@ -90,27 +90,34 @@ function Summary({
   const services = useUsagePolling<{ readonly Total: number }>(
     "v1/internal/ui/list/services?limit=0",
   ).value;
-  const down = nodes.filter(({ Status }) => Status === "down").length;
-  const degraded = nodes.filter(({ Condition }) => Condition === "degraded").length;
-  const unchecked = nodes.filter(({ Status }) => Status === "unchecked").length;
+  const states = nodes.map(getNodeState);
+  const count = (...wanted: readonly NodeState[]): number =>
+    states.filter((state) => wanted.includes(state)).length;
+  const unchecked = count("unchecked");
+  const notable = [
+    ["critical", "nodesDown", count("down")],
+    ["critical", "failingCount", count("critical")],
+    ["warning", "nodesDegraded", count("degraded", "warning")],
+    ["none", "maintenanceCount", count("maintenance")],
+  ] as const;
+  const badges = notable.filter(([, , n]) => n > 0);
   const allUp = unchecked === 0 ? "allNodesUp" : "nodesUnchecked";
   const noneDown = Quorum.Leader === "" ? "stateUnknown" : allUp;
   const nodesTile = (
     <Tile label={t("nodes")} href={buildHref("nodes")} value={formatNumber(Totals.Nodes)}>
-      {down + degraded === 0 ? t(Partial ? "hiddenByAcls" : noneDown, { n: unchecked }) : null}
-      {down > 0 ? <StatusBadge status="critical" word={t("nodesDown", { n: down })} /> : null}{" "}
-      {degraded > 0 ? (
-        <StatusBadge status="warning" word={t("nodesDegraded", { n: degraded })} />
-      ) : null}
+      {badges.length === 0 ? t(Partial ? "hiddenByAcls" : noneDown, { n: unchecked }) : null}
+      {badges.map(([status, name, n]) => (
+        <Fragment key={name}>
+          <StatusBadge status={status} word={t(name, { n })} />{" "}
+        </Fragment>
+      ))}
     </Tile>
   );
-  // As in `kvorum status`, a count that stands beside the tasks is that of their services.
-  const serviceCount = Orchestrated && Totals.Services > 0 ? Totals.Services : services?.Total;
   const servicesTile = (
     <Tile
       label={t("services")}
       href={buildHref("services")}
-      value={serviceCount === undefined ? "–" : formatNumber(serviceCount)}
+      value={services === undefined ? "–" : formatNumber(services.Total)}
     >
       {Orchestrated ? t("runningTasks", { n: Totals.RunningTasks }) : t("inCatalog")}
     </Tile>

@@ -26,10 +26,21 @@ const NODE_STATES = {
   draining: ["warning", "nodeDraining"],
   paused: ["warning", "nodePaused"],
   unchecked: ["none", "condition-unchecked"],
-} as const satisfies Record<
-  OverviewNode["Status"] | "degraded",
-  readonly [HealthStatus, MessageKey]
->;
+  critical: ["critical", "critical"],
+  warning: ["warning", "warning"],
+  maintenance: ["none", "inMaintenance"],
+} as const satisfies Record<NodeState, readonly [HealthStatus, MessageKey]>;
+
+export type NodeState = OverviewNode["Status"] | NonNullable<OverviewNode["Checks"]> | "degraded";
+
+/** Returns the state that matters most. A node's own checks decide whether DNS returns it. */
+export function getNodeState({ Status, Condition, Checks }: OverviewNode): NodeState {
+  if (Status === "down") return Status;
+  if (Checks === "maintenance") return Checks;
+  return Condition === "degraded" ? Condition : (Checks ?? Status);
+}
+
+const STATUS_RANKS: readonly HealthStatus[] = ["passing", "none", "warning", "critical"];
 
 type ColorOf = (service: string) => string;
 
@@ -75,8 +86,8 @@ export function ClusterTopologyView({
 }
 
 /**
- * Sorts nodes by their utilization of `metric`, highest first. If there is no metric, nodes that
- * are down come first.
+ * Sorts nodes by their utilization of `metric`, highest first. If there is no metric, unhealthy
+ * nodes come first.
  */
 function sortNodes(
   nodes: readonly NodeWithUsage[],
@@ -84,7 +95,7 @@ function sortNodes(
 ): readonly NodeWithUsage[] {
   const getRank = (node: NodeWithUsage): number =>
     metric === undefined
-      ? Number(node.Status === "down")
+      ? STATUS_RANKS.indexOf(NODE_STATES[getNodeState(node)][0])
       : (getUtilization(getNodeLoad(node, metric)) ?? -1);
   return nodes.toSorted((a, b) => getRank(b) - getRank(a));
 }
@@ -155,7 +166,7 @@ function NodeCard({
   const isUnknown = leader === "" && node.Status === "ready";
   const [status, statusName] = isUnknown
     ? (["none", "stateUnknown"] as const)
-    : NODE_STATES[node.Condition === "degraded" ? "degraded" : node.Status];
+    : NODE_STATES[getNodeState(node)];
   const groups = node.Tasks.slice(0, MAX_GROUPS);
   const otherTasks = node.TaskCount - groups.reduce((sum, { Count }) => sum + Count, 0);
   return (

@@ -1,7 +1,9 @@
 import type { ComponentProps } from "preact";
 import { useState } from "preact/hooks";
 import type { KindSummary } from "../../../model/workload/index.ts";
-import { sendJson, useMutation } from "../../api.ts";
+import { sendQuery } from "../../api.ts";
+import { RunButton, useAction } from "../../changes/action.tsx";
+import { useDraft } from "../../changes/drafts.ts";
 import {
   Breadcrumbs,
   ErrorMessage,
@@ -150,14 +152,15 @@ export function KubernetesObjectPage({ path }: { readonly path: readonly string[
   );
   const [yaml, loadError] = useModule(() => import("./manifest.ts"));
   const [revealed, setRevealed] = useState<object>();
-  const [run, error] = useMutation();
-  const toggle = (): void =>
-    run(async () => {
-      if (revealed !== undefined) setRevealed(undefined);
-      else setRevealed(await sendJson<object>("POST", `v1/kubernetes/reveal/${target}`));
-      return undefined;
-    });
-  const [mode, setMode] = useState<"viewing" | "editing" | "deployed">("viewing");
+  const action = useAction();
+  const toggle = async (): Promise<void> =>
+    setRevealed(
+      revealed ? undefined : await sendQuery<object>("POST", `v1/kubernetes/reveal/${target}`),
+    );
+  const hasDraft = useDraft().value !== undefined;
+  const [mode, setMode] = useState<"viewing" | "editing" | "deployed">(
+    hasDraft ? "editing" : "viewing",
+  );
   const closeEditor = (isDeployed: boolean): void => {
     setRevealed(undefined);
     setMode(isDeployed ? "deployed" : "viewing");
@@ -175,9 +178,9 @@ export function KubernetesObjectPage({ path }: { readonly path: readonly string[
     <NamespaceContext.Provider value={namespace}>
       <IfWritable>
         {isSecret && (
-          <button type="button" onClick={toggle}>
+          <RunButton action={action} onRun={toggle}>
             {t(revealed ? "maskSecretValues" : "revealSecretValues")}
-          </button>
+          </RunButton>
         )}
         <button type="button" class="main" onClick={() => setMode("editing")}>
           {t("edit")}
@@ -189,7 +192,7 @@ export function KubernetesObjectPage({ path }: { readonly path: readonly string[
     <>
       <Breadcrumbs of={crumbs.filter(([name]) => name !== "")} />
       <PageTitle actions={hasActions ? actions : null}>{path.at(-1)}</PageTitle>
-      <ErrorMessage text={error || loadError} />
+      <ErrorMessage text={action.error || loadError} />
       {mode === "editing" ? (
         <LazyObjectEditor target={target} onClose={closeEditor} />
       ) : (

@@ -1,5 +1,8 @@
 import { useEffect, useState } from "preact/hooks";
-import { ResponseError, sendJson, useMutation } from "../../api.ts";
+import { hasStatus, sendQuery } from "../../api.ts";
+import { type Action, RunButton, useAction } from "../../changes/action.tsx";
+import { useDraft } from "../../changes/drafts.ts";
+import { sendChange } from "../../changes/send.ts";
 import { ErrorMessage } from "../../components.tsx";
 import { DIFF_CONTEXT_LINES, DiffView } from "../../editor/diff-view.tsx";
 import { CodeEditor } from "../../editor/editor.tsx";
@@ -17,6 +20,12 @@ interface EditResult {
   readonly warnings: readonly string[];
 }
 
+interface ObjectDraft {
+  /** The object as it was when the edit began. */
+  readonly base: EditableObject;
+  readonly text: string;
+}
+
 interface ObjectEditorProps {
   /** The object's kind, namespace and name, as a URL path. */
   readonly target: string;
@@ -29,66 +38,66 @@ const formatObject = (object: EditableObject): string =>
 /** Edits a Kubernetes object as YAML, and shows the result of a dry run before storing it. */
 export function ObjectEditor({ target, onClose }: ObjectEditorProps) {
   const path = `v1/kubernetes/edit/${target}`;
-  const [base, setBase] = useState<EditableObject>();
-  const [text, setText] = useState("");
+  const slot = useDraft<ObjectDraft>();
+  const { base, text = "" } = slot.value ?? {};
   const [plan, setPlan] = useState<EditResult & { readonly text: string }>();
-  const [isBusy, setBusy] = useState(false);
   const [isOutdated, setOutdated] = useState(false);
-  const [run, error] = useMutation();
-  const start = (): void =>
-    run(async () => {
-      const object = await sendJson<EditableObject>("POST", path);
-      setBase(object);
-      setText(formatObject(object));
-      setOutdated(false);
-      return undefined;
-    });
-  useEffect(start, [path]);
-  const submit = (isDryRun: boolean): void =>
-    run(async () => {
-      let object: unknown;
-      try {
-        object = parseManifest(text);
-      } catch (failure) {
-        return (failure as Error).message;
-      }
-      setBusy(true);
-      try {
-        const url = isDryRun ? `${path}?dry-run` : path;
-        const result = await sendJson<EditResult>("PUT", url, { base, object });
-        if (isDryRun) setPlan({ ...result, text });
-        else onClose(true);
-        return undefined;
-      } catch (failure) {
-        if (!(failure instanceof ResponseError) || failure.status !== 409) throw failure;
-        setPlan(undefined);
-        setOutdated(true);
-        return t("objectOutdated");
-      } finally {
-        setBusy(false);
-      }
-    });
+  const action = useAction();
+  const start = async (): Promise<void> => {
+    const object = await sendQuery<EditableObject>("POST", path);
+    slot.set({ base: object, text: formatObject(object) }, false);
+    setOutdated(false);
+  };
+  useEffect(() => {
+    if (base === undefined) action.run(start);
+  }, []);
+  const close = (isDeployed: boolean): void => {
+    slot.discard();
+    onClose(isDeployed);
+  };
+  const submit = async (isDryRun: boolean): Promise<void> => {
+    const body = { base, object: parseManifest(text) };
+    try {
+      if (isDryRun)
+        return setPlan({ ...(await sendQuery<EditResult>("PUT", `${path}?dry-run`, body)), text });
+      await sendChange("kubernetes-edit", target, body);
+      close(true);
+    } catch (failure) {
+      if (!hasStatus(failure, 409)) throw failure;
+      setPlan(undefined);
+      setOutdated(true);
+      throw new Error(t("objectOutdated"));
+    }
+  };
   return (
     <>
       <p class="notice">{t("objectEditIsLocal")}</p>
-      {base && <CodeEditor label="YAML" language="yaml" value={text} onChange={setText} />}
+      {base && (
+        <CodeEditor
+          label="YAML"
+          language="yaml"
+          value={text}
+          takesFocus
+          onChange={(changed) => slot.set({ base, text: changed })}
+        />
+      )}
       <p class="line">
-        <button type="button" class="main" disabled={isBusy || !base} onClick={() => submit(true)}>
+        <RunButton action={action} tone="main" disabled={!base} onRun={() => submit(true)}>
           {t("composeShowPlan")}
-        </button>
-        <button type="button" onClick={() => onClose(false)}>
+        </RunButton>
+        <button type="button" onClick={() => close(false)}>
           {t("cancel")}
         </button>
         {isOutdated && (
-          <button type="button" onClick={start}>
+          <RunButton action={action} onRun={start}>
             {t("editCurrent")}
-          </button>
+          </RunButton>
         )}
       </p>
       {base && plan?.text === text && (
-        <ObjectPlan base={base} plan={plan} isBusy={isBusy} onDeploy={() => submit(false)} />
+        <ObjectPlan base={base} plan={plan} action={action} onDeploy={() => submit(false)} />
       )}
-      <ErrorMessage text={error} />
+      <ErrorMessage text={action.error} />
     </>
   );
 }
@@ -96,11 +105,11 @@ export function ObjectEditor({ target, onClose }: ObjectEditorProps) {
 interface ObjectPlanProps {
   readonly base: EditableObject;
   readonly plan: EditResult;
-  readonly isBusy: boolean;
-  readonly onDeploy: () => void;
+  readonly action: Action;
+  readonly onDeploy: () => Promise<void>;
 }
 
-function ObjectPlan({ base, plan: { object, warnings }, isBusy, onDeploy }: ObjectPlanProps) {
+function ObjectPlan({ base, plan: { object, warnings }, action, onDeploy }: ObjectPlanProps) {
   const [before, after] = [formatObject(base), formatObject(object)];
   if (before === after) return <p role="status">{t("specUnchanged")}</p>;
   const changesPods = JSON.stringify(base.spec?.template) !== JSON.stringify(object.spec?.template);
@@ -118,9 +127,9 @@ function ObjectPlan({ base, plan: { object, warnings }, isBusy, onDeploy }: Obje
         </p>
       ))}
       <DiffView before={before} after={after} context={DIFF_CONTEXT_LINES} />
-      <button type="button" class="main" disabled={isBusy} onClick={onDeploy}>
+      <RunButton action={action} tone="main" onRun={onDeploy}>
         {t("composeDeploy")}
-      </button>
+      </RunButton>
     </div>
   );
 }

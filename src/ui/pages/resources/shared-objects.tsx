@@ -3,7 +3,7 @@
 import type { RefObject } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { ConfigSpec, SharedObjectSummary } from "../../../model/workload/index.ts";
-import { ResponseError, sendJson } from "../../api.ts";
+import { sendChange } from "../../changes/send.ts";
 import {
   Breadcrumbs,
   LoadingBoundary,
@@ -16,6 +16,7 @@ import { CodeEditor, detectLanguage } from "../../editor/editor.tsx";
 import { type ListDefinition, ListPage } from "../../list.tsx";
 import { useLiveQuery } from "../../live.ts";
 import { buildHref, buildServiceHref, navigate } from "../../router.ts";
+import { encodeBase64 } from "../../rules.ts";
 import { formatTime, t } from "../../text.ts";
 import {
   Checkbox,
@@ -29,7 +30,7 @@ import {
 /** Keeps the browser from reading a huge file. The leader applies the exact limits. */
 const MAX_FILE_BYTES = 1_024_000;
 
-type SharedType = SharedObjectSummary["Type"];
+export type SharedType = SharedObjectSummary["Type"];
 
 /** The data of a config cannot change. */
 const CONTENT_POLL_INTERVAL_MS = 60_000;
@@ -139,7 +140,7 @@ function Removal({ row }: { readonly row: SharedObjectSummary }) {
   if (isUsed(row)) return <small>{t("objectIsInUse")}</small>;
   const remove = async (): Promise<void> => {
     // Delete by ID, in case the object was recreated with the same name.
-    await sendJson("DELETE", `v1/engine/${Type}/${ID}`);
+    await sendChange("object-remove", `${Type}/${ID}`);
     navigate(buildHref(Type));
   };
   return (
@@ -193,11 +194,10 @@ function CreateFileButton({ type }: { readonly type: "secrets" | "configs" }) {
   const fileInput = useRef<HTMLInputElement>(null);
   const create = async (getField: (name: string) => string): Promise<void> => {
     const content = fileInput.current?.files?.[0] ?? new Blob([getField("content")]);
-    if (content.size > MAX_FILE_BYTES) throw new ResponseError(413, t("objectTooLarge"));
-    const bytes = new Uint8Array(await content.arrayBuffer());
-    const Data = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
+    if (content.size > MAX_FILE_BYTES) throw new Error(t("objectTooLarge"));
+    const Data = encodeBase64(new Uint8Array(await content.arrayBuffer()));
     const Name = getField("name").trim();
-    await sendJson("POST", `v1/engine/${type}/create`, { Name, Data });
+    await sendChange("object-create", `${type}/create`, { Name, Data });
     navigate(buildHref(type, Name));
   };
   return (
@@ -239,7 +239,7 @@ function ContentFields({ fileInput }: { readonly fileInput: RefObject<HTMLInputE
 function CreateNetworkButton() {
   const create = async (getField: (name: string) => string): Promise<void> => {
     const [Name, Subnet] = [getField("name").trim(), getField("subnet").trim()];
-    await sendJson("POST", "v1/engine/networks/create", {
+    await sendChange("object-create", "networks/create", {
       Name,
       Driver: "overlay",
       Attachable: getField("attachable") !== "",

@@ -6,9 +6,11 @@ import type {
   ServiceSpec,
   WorkloadExplainResponse,
 } from "../../../model/workload/index.ts";
-import { fetchJson, sendJson, useMutation } from "../../api.ts";
+import { fetchJson } from "../../api.ts";
+import { ActionForm, RunButton, useAction } from "../../changes/action.tsx";
+import { sendChange } from "../../changes/send.ts";
 import { ErrorMessage } from "../../components.tsx";
-import { ActionButton } from "../../dialog.tsx";
+import { ActionButton, ActionDialog } from "../../dialog.tsx";
 import { IfWritable, NamespaceContext } from "../../permissions.tsx";
 import { buildHref, navigate } from "../../router.ts";
 import { t } from "../../text.ts";
@@ -34,13 +36,13 @@ export function describeOwner({ FrontEnd, Kind, Name, Namespace }: ServiceOwner)
 
 /** Applies `edit` to the latest spec. The version check rejects a concurrent change. */
 async function updateService(
+  kind: "service-scale" | "service-restart" | "service-rollback",
   id: string,
   edit: (spec: ServiceSpec) => ServiceSpec,
   query = "",
 ): Promise<void> {
-  const path = `v1/engine/services/${id}`;
-  const { Version, Spec } = (await fetchJson<EngineService>(path)).value;
-  await sendJson("POST", `${path}/update?version=${Version.Index}${query}`, edit(Spec));
+  const { Version, Spec } = (await fetchJson<EngineService>(`v1/engine/services/${id}`)).value;
+  await sendChange(kind, `${id}/update?version=${Version.Index}${query}`, edit(Spec));
 }
 
 /** Changes the Kubernetes object from which a service was created. */
@@ -48,14 +50,14 @@ async function changeRollout(
   { Kind, Namespace, Name }: ServiceOwner,
   action: string,
 ): Promise<void> {
-  await sendJson("POST", `v1/kubernetes/rollout/${Kind}/${Namespace}/${Name}/${action}`);
+  await sendChange("kubernetes-rollout", `${Kind}/${Namespace}/${Name}/${action}`);
 }
 
 export async function rollBackService(
   { ID }: ServiceDetails,
   version: number | "previous",
-): Promise<undefined> {
-  await updateService(ID, (spec) => spec, `&rollback=${version}`);
+): Promise<void> {
+  await updateService("service-rollback", ID, (spec) => spec, `&rollback=${version}`);
 }
 
 /** Replaces the tasks of a service in a rolling update. */
@@ -64,15 +66,30 @@ export function restartService({
   Owner: owner,
 }: Pick<ServiceDetails, "ID" | "Owner">): Promise<void> {
   if (isServiceReadOnly(owner)) return changeRollout(owner, "restart");
-  return updateService(ID, ({ TaskTemplate: task, ...spec }) => ({
+  return updateService("service-restart", ID, ({ TaskTemplate: task, ...spec }) => ({
     ...spec,
     TaskTemplate: { ...task, ForceUpdate: task.ForceUpdate + 1 },
   }));
 }
 
-function scaleService({ ID, Owner: owner }: ServiceDetails, replicas: number): Promise<void> {
+export async function setRunState(
+  serviceIds: readonly string[],
+  action: "start" | "stop",
+): Promise<void> {
+  await sendChange("service-run-state", "", { serviceIds, action });
+}
+
+/** Sets the number of replicas, unless it is no longer the one that the user saw. */
+function scaleService(
+  { ID, Owner: owner, DesiredTasks }: ServiceDetails,
+  { replicas, seen }: ScaleDraft,
+): Promise<void> {
+  if (DesiredTasks !== seen) throw new Error(t("scaledMeanwhile", { n: DesiredTasks }));
   if (isServiceReadOnly(owner)) return changeRollout(owner, `scale?replicas=${replicas}`);
-  return updateService(ID, (spec) => ({ ...spec, Mode: { Replicated: { Replicas: replicas } } }));
+  return updateService("service-scale", ID, (spec) => ({
+    ...spec,
+    Mode: { Replicated: { Replicas: Number(replicas) } },
+  }));
 }
 
 /** Shows the controls to scale, restart, promote, roll back or remove a service. */
@@ -83,16 +100,14 @@ export function ServiceActions({
   readonly why: WorkloadExplainResponse;
   readonly details: ServiceDetails;
 }) {
-  const [run, error] = useMutation();
+  const action = useAction();
   const { ID, Name: name, Owner: owner } = details;
   const isKubernetes = isServiceReadOnly(owner);
   if (!hasRollouts(owner))
     return <p class="actions">{t("useKubectl", { owner: describeOwner(owner) })}</p>;
 
-  const post = (path: string, body?: object): void =>
-    run(async () => void (await sendJson("POST", path, body)));
   const remove = async (): Promise<void> => {
-    await sendJson("DELETE", `v1/engine/services/${ID}`);
+    await sendChange("service-remove", ID);
     navigate(buildHref("services"));
   };
   const isStopped = details.Suspended === true && !isKubernetes;
@@ -101,15 +116,12 @@ export function ServiceActions({
       <IfWritable>
         <div class="actions line bottom">
           {details.Mode === "replicated" && why.autoscaling === undefined ? (
-            <ScaleForm details={details} run={run} />
+            <ScaleForm details={details} />
           ) : null}
           {isStopped ? (
-            <button
-              type="button"
-              onClick={() => post("v1/workload/run-state", { serviceIds: [ID], action: "start" })}
-            >
+            <RunButton action={action} onRun={() => setRunState([ID], "start")}>
               {t("startService")}
-            </button>
+            </RunButton>
           ) : (
             <ActionButton
               label={t("restartService")}
@@ -120,14 +132,15 @@ export function ServiceActions({
             </ActionButton>
           )}
           {why.awaitsPromotion === true && !isKubernetes ? (
-            <button type="button" onClick={() => post(`v1/engine/services/${ID}/promote`)}>
+            <RunButton action={action} onRun={() => sendChange("service-promote", `${ID}/promote`)}>
               {t("promote")}
-            </button>
+            </RunButton>
           ) : null}
           {details.Versions.length > 1 ? (
             <ActionButton
               label={t("rollBack")}
               title={t("rollBackTitle", { name })}
+              version={details.Versions[0]?.Number}
               onSubmit={() =>
                 isKubernetes ? changeRollout(owner, "undo") : rollBackService(details, "previous")
               }
@@ -152,46 +165,69 @@ export function ServiceActions({
                 : t("redeployOverwrites", { name: owner.Name })}
             </small>
           )}
-          <ErrorMessage text={error} />
+          <ErrorMessage text={action.error} />
         </div>
       </IfWritable>
     </NamespaceContext.Provider>
   );
 }
 
-interface ScaleFormProps {
-  readonly details: ServiceDetails;
-  readonly run: (task: () => Promise<undefined>) => void;
+interface ScaleDraft {
+  readonly replicas: string;
+  /** The number that the field showed before the user edited it. */
+  readonly seen: number;
 }
 
-function ScaleForm({ details, run }: ScaleFormProps) {
+function ScaleForm({ details }: { readonly details: ServiceDetails }) {
+  const action = useAction();
   // The field shows the service's current value until the user edits it.
-  const [draft, setDraft] = useState<string>();
-  const save = async (): Promise<undefined> => {
-    await scaleService(details, Number(draft));
-    setDraft(undefined);
+  const [draft, setDraft] = useState<ScaleDraft>();
+  const [isAsking, setAsking] = useState(false);
+  const save = async (): Promise<void> => {
+    if (draft === undefined) return;
+    // After a conflict, the field shows the current number, so a repeat overwrites nothing.
+    if (draft.seen !== details.DesiredTasks) setDraft(undefined);
+    await scaleService(details, draft);
+    setDraft((now) =>
+      now === draft ? undefined : now && { ...now, seen: Number(draft.replicas) },
+    );
   };
+  const stopsAll = draft !== undefined && Number(draft.replicas) === 0 && details.DesiredTasks > 0;
   return (
-    <form
-      class="scale"
-      onSubmit={(event) => {
-        event.preventDefault();
-        if (draft !== undefined) run(save);
-      }}
-    >
-      <label>
-        {t("replicas")}
-        <input
-          type="number"
-          min="0"
-          required
-          value={draft ?? details.DesiredTasks}
-          onInput={({ currentTarget }) => setDraft(currentTarget.value)}
-        />
-      </label>
-      <button type="submit" class="main">
-        {t("scaleService")}
-      </button>
-    </form>
+    <>
+      <ActionForm
+        class="scale"
+        action={action}
+        onSubmit={() => (stopsAll ? setAsking(true) : save())}
+      >
+        <label>
+          {t("replicas")}
+          <input
+            type="number"
+            min="0"
+            required
+            value={draft?.replicas ?? details.DesiredTasks}
+            onInput={({ currentTarget }) =>
+              setDraft({ replicas: currentTarget.value, seen: draft?.seen ?? details.DesiredTasks })
+            }
+          />
+        </label>
+        <RunButton action={action} tone="main">
+          {t("scaleService")}
+        </RunButton>
+      </ActionForm>
+      <ErrorMessage text={action.error} />
+      {isAsking ? (
+        <ActionDialog
+          label={t("scaleService")}
+          title={t("scaleToZeroTitle", { name: details.Name })}
+          tone="danger"
+          onSubmit={save}
+          onClose={() => setAsking(false)}
+        >
+          <p>{t("scaleToZeroEffect")}</p>
+        </ActionDialog>
+      ) : null}
+    </>
   );
 }

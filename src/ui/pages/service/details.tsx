@@ -159,6 +159,7 @@ export function VersionTable({ details }: { readonly details: ServiceDetails }) 
                   <ActionButton
                     label={t("rollBackTo", { version: number })}
                     title={t("rollBackTitle", { name: details.Name })}
+                    version={details.Versions[0]?.Number}
                     onSubmit={() => rollBackService(details, number)}
                   >
                     <p>{t("rollBackEffect")}</p>

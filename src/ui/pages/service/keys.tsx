@@ -1,7 +1,6 @@
 import type { ServiceKeys } from "../../../model/workload/index.ts";
-import { buildHref } from "../../router.ts";
 import { t } from "../../text.ts";
-import { buildKeyHref } from "../keys.tsx";
+import { buildFolderHref, buildKeyHref } from "../keys/paths.tsx";
 import { LockHolder } from "../lock-holder.tsx";
 
 /** Returns the rows of a service's summary that link to its key prefixes and its locks. */
@@ -20,7 +19,7 @@ function PrefixLinks({ prefixes }: { readonly prefixes: readonly string[] }) {
     <>
       {prefixes.map((prefix) => (
         <div key={prefix}>
-          <a href={prefix === "" ? buildHref("kv") : buildKeyHref(prefix)}>{prefix || "/"}</a>
+          <a href={buildFolderHref(prefix)}>{prefix || "/"}</a>
         </div>
       ))}
     </>
@@ -32,7 +31,7 @@ function LockLinks({ keys: { Locks, HasMoreLocks } }: { readonly keys: ServiceKe
     <>
       {Locks.map(({ Key, Session }) => (
         <div key={`${Key} ${Session}`}>
-          <a href={buildKeyHref(Key, "edit")}>{Key}</a> ·{" "}
+          <a href={buildKeyHref(Key)}>{Key}</a> ·{" "}
           <LockHolder sessionId={Session} showsService={false} />
         </div>
       ))}

@@ -4,7 +4,8 @@ import type {
   VolumeBackupStatus,
   VolumeDetails,
 } from "../../../model/workload/index.ts";
-import { fetchJson, ResponseError, sendJson } from "../../api.ts";
+import { fetchJson, getErrorMessage } from "../../api.ts";
+import { sendChange } from "../../changes/send.ts";
 import { Section, StatusBadge } from "../../components.tsx";
 import { ActionButton } from "../../dialog.tsx";
 import { type RowFormat, Rows } from "../../list.tsx";
@@ -44,7 +45,7 @@ export function BackupSection({ volume }: { readonly volume: VolumeDetails }) {
     <ActionButton
       label={t("backUpNow")}
       title={t("backUpTitle", { name })}
-      onSubmit={() => sendJson("POST", `v1/volume/backup/${id}`)}
+      onSubmit={() => sendChange("volume-backup", id)}
     >
       <p>{t(stopsTasks ? "backUpStopsTasks" : "backUpKeepsTasks")}</p>
     </ActionButton>
@@ -72,7 +73,7 @@ function useBackups({
     fetchJson<StoredBackup[]>(`v1/backups?volume=${id}`, { signal: stop.signal }).then(
       ({ value }) => setResult([value.reverse(), ""]),
       (error: unknown) => {
-        const reason = error instanceof ResponseError ? error.message : t("notReached");
+        const reason = getErrorMessage(error);
         if (!stop.signal.aborted) setResult([undefined, t("backupsNotListed", { reason })]);
       },
     );
@@ -113,7 +114,7 @@ function RestoreButton({
   const { id, name, node, nodeId, state } = volume;
   const mayChangeNode = state === "missing" || state === "unreachable" || state === "unbound";
   const restore = (getField: (name: string) => string): Promise<unknown> =>
-    sendJson("POST", `v1/volume/restore/${id}?force&backup=${backup.id}&node=${getField("node")}`);
+    sendChange("volume-restore", `${id}?force&backup=${backup.id}&node=${getField("node")}`);
   return (
     <ActionButton
       label={t("volumeRestore")}

@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
-import type { EngineNode, StartedTransfers } from "../../../model/workload/index.ts";
-import { sendJson } from "../../api.ts";
+import type { EngineNode, NodeSpec, StartedTransfers } from "../../../model/workload/index.ts";
+import type { GetField } from "../../changes/action.tsx";
+import { sendChange } from "../../changes/send.ts";
 import { ActionButton } from "../../dialog.tsx";
 import { useList } from "../../list.tsx";
 import { t } from "../../text.ts";
@@ -12,17 +13,26 @@ import { TransferProgress } from "./transfers.tsx";
 /** Maximum number of progress bars in the dialog, because each one polls the agent. */
 const MAX_SHOWN_VOLUMES = 8;
 
+/** Changes a node's availability, unless its spec is no longer the one that the page shows. */
+export async function setAvailability(
+  { ID, Version, Spec }: EngineNode,
+  Availability: NodeSpec["Availability"],
+): Promise<void> {
+  await sendChange("node-availability", `${ID}/update?version=${Version.Index}`, {
+    ...Spec,
+    Availability,
+  });
+}
+
 /** Offers to drain a node with or without its volumes, and follows their moves. */
 export function DrainAction({ node }: { readonly node: EngineNode }) {
-  const { ID, Version, Spec, Description } = node;
+  const { ID, Spec, Description } = node;
   const name = Description?.Hostname ?? ID;
   const [started, setStarted] = useState<StartedTransfers>();
-  const drain = async (getField: (name: string) => string): Promise<void> => {
+  const drain = async (getField: GetField): Promise<void> => {
     setStarted(undefined);
-    if (getField("volumes") !== "")
-      return setStarted(await sendJson<StartedTransfers>("POST", `v1/volume/drain/${ID}`));
-    const spec = { ...Spec, Availability: "drain" };
-    await sendJson("POST", `v1/engine/nodes/${ID}/update?version=${Version.Index}`, spec);
+    if (getField("volumes") === "") return setAvailability(node, "drain");
+    setStarted((await sendChange<StartedTransfers>("node-drain-volumes", ID)).value);
   };
   return (
     <>

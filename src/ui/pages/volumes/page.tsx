@@ -1,4 +1,5 @@
-import { fetchJson, ResponseError, sendJson } from "../../api.ts";
+import { fetchJson } from "../../api.ts";
+import { sendChange } from "../../changes/send.ts";
 import { Breadcrumbs, LoadingBoundary, PageTitle, Section } from "../../components.tsx";
 import { ActionButton } from "../../dialog.tsx";
 import { type RowFormat, Rows } from "../../list.tsx";
@@ -126,7 +127,7 @@ function Removal({ volume, copies }: VolumeProps) {
   const nodes = [volume, ...copies].flatMap(({ node }) => node || []).join(", ");
   const deletesFiles = nodes !== "" && spec?.HostPath === undefined;
   const remove = async (): Promise<void> => {
-    await sendJson("DELETE", `v1/volume/info/${id}`);
+    await sendChange("volume-remove", id);
     navigate(buildHref("volumes"));
   };
   return (
@@ -146,9 +147,8 @@ function RemoveCopyButton({ copy: { name, node } }: { readonly copy: VolumeListR
   const remove = async (): Promise<void> => {
     // If the volume has moved back meanwhile, the same reference names its live data.
     const { value } = await fetchJson<readonly VolumeListRow[]>(`v1/volume/info/${reference}`);
-    if (value.some(({ state }) => state !== "stale"))
-      throw new ResponseError(409, t("volumeCopyIsLive"));
-    await sendJson("DELETE", `v1/volume/info/${reference}`);
+    if (value.some(({ state }) => state !== "stale")) throw new Error(t("volumeCopyIsLive"));
+    await sendChange("volume-remove", reference);
   };
   return (
     <ActionButton

@@ -4,7 +4,8 @@ import type {
   TransferStatus,
   VolumeDetails,
 } from "../../../model/workload/index.ts";
-import { sendJson, useMutation } from "../../api.ts";
+import { RunButton, useAction } from "../../changes/action.tsx";
+import { sendChange } from "../../changes/send.ts";
 import { ErrorMessage, StatusBadge } from "../../components.tsx";
 import { ActionButton } from "../../dialog.tsx";
 import { useLiveQuery } from "../../live.ts";
@@ -48,7 +49,7 @@ export function MoveButton({ volume }: { readonly volume: VolumeDetails }) {
     <ActionButton
       label={t("volumeMove")}
       title={t("volumeMoveTitle", { name })}
-      onSubmit={(getField) => sendJson("POST", `v1/volume/move/${id}?node=${getField("node")}`)}
+      onSubmit={(getField) => sendChange("volume-move", `${id}?node=${getField("node")}`)}
     >
       <p>{t("volumeMoveEffect", { node })}</p>
       <NodeField except={nodeId} fallback={t("volumeAnyNode")} />
@@ -67,7 +68,7 @@ export function TransferProgress({ volumeId }: { readonly volumeId: string }) {
   );
   // The status needs write access, and each denied request would add a line to the audit log.
   useEffect(() => setDenied(live.status === 403), [live.status]);
-  const [run, cancelError] = useMutation();
+  const action = useAction();
   if (live.value === undefined) return null;
   const { kind, phase, name, target = "", bytes, totalBytes } = live.value;
   const title = `${t(`transfer-${kind}`, { name, target })}: ${t(`phase-${phase}`)}`;
@@ -89,11 +90,11 @@ export function TransferProgress({ volumeId }: { readonly volumeId: string }) {
           />
           {totalBytes ? `${formatSize(bytes ?? 0)} / ${formatSize(totalBytes)}` : null}
           <IfWritable>
-            <button type="button" onClick={() => run(() => sendJson("DELETE", path))}>
+            <RunButton action={action} onRun={() => sendChange("volume-cancel", volumeId)}>
               {t("cancel")}
-            </button>
+            </RunButton>
           </IfWritable>
-          <ErrorMessage text={cancelError} />
+          <ErrorMessage text={action.error} />
         </>
       )}
       <OutcomeMessages outcome={live.value} />

@@ -1,13 +1,12 @@
-import { FilterInput, LoadingBoundary, PageTitle, Tabs } from "../components.tsx";
-import { type RowFormat, Rows } from "../list.tsx";
-import { useLiveQuery } from "../live.ts";
-import { IfWritable } from "../permissions.tsx";
-import { buildHref, useQueryParam } from "../router.ts";
-import { matchesFilter } from "../rules.ts";
-import { t } from "../text.ts";
-
-export const ACL_SECTIONS = ["tokens", "policies", "roles"] as const;
-export type AclSection = (typeof ACL_SECTIONS)[number];
+import { FilterInput, LoadingBoundary, PageTitle, Tabs } from "../../components.tsx";
+import { CutList } from "../../cut-list.tsx";
+import { type RowFormat, Rows } from "../../list.tsx";
+import { useLiveQuery } from "../../live.ts";
+import { ACL_SECTIONS, type AclSection } from "../../page-table.ts";
+import { IfWritable } from "../../permissions.tsx";
+import { buildHref, useQueryParam } from "../../router.ts";
+import { matchesFilter } from "../../rules.ts";
+import { formatTime, t } from "../../text.ts";
 
 export interface AclLink {
   readonly ID: string;
@@ -23,8 +22,15 @@ export interface AclResource {
   readonly Rules?: string;
   readonly Policies?: readonly AclLink[] | null;
   readonly Roles?: readonly AclLink[] | null;
+  readonly ServiceIdentities?: readonly { readonly ServiceName: string }[] | null;
+  readonly NodeIdentities?: readonly { readonly NodeName: string }[] | null;
+  readonly AuthMethod?: string;
+  readonly ExpirationTime?: string;
+  readonly ModifyIndex?: number;
 }
 export const getAclResourceId = ({ ID, AccessorID }: AclResource): string => AccessorID ?? ID ?? "";
+
+const FIRST_SHOWN = 200;
 
 function AclTabs({ at }: { readonly at: AclSection }) {
   return <Tabs at={`acls/${at}`} of={ACL_SECTIONS.map((area) => [`acls/${area}`, t(area)])} />;
@@ -38,7 +44,7 @@ export function AclResourceList({ area }: { readonly area: AclSection }) {
       getAclResourceTitle(a).localeCompare(getAclResourceTitle(b)),
     ),
   );
-  if (live.error.includes("ACL support disabled"))
+  if (live.status === 401)
     return (
       <>
         <PageTitle>{t("access")}</PageTitle>
@@ -64,30 +70,33 @@ export function AclResourceList({ area }: { readonly area: AclSection }) {
         {t(area)}
       </PageTitle>
       <div class="line">
-        <FilterInput placeholder={t("filterByName")} />
+        <FilterInput placeholder={t("filterByNameOrId")} />
       </div>
       <LoadingBoundary live={live}>
         {(items) => (
-          <Rows
-            format={getAclFormat(area)}
-            label={t(area)}
-            rows={items.filter((item) =>
-              matchesFilter(filter, [
-                getAclResourceTitle(item),
-                item.Description,
-                ...getLinkedNames(item),
-              ]),
-            )}
-          />
+          <CutList
+            rows={items.filter((item) => matchesFilter(filter, listSearchedTexts(item)))}
+            limit={FIRST_SHOWN}
+          >
+            {(rows) => <Rows format={getAclFormat(area)} label={t(area)} rows={rows} />}
+          </CutList>
         )}
       </LoadingBoundary>
     </>
   );
 }
 
+function listSearchedTexts(item: AclResource): readonly string[] {
+  return [getAclResourceId(item), item.Name ?? "", item.Description, ...getLinkedNames(item)];
+}
+
 function getAclFormat(area: AclSection): RowFormat<AclResource> {
   const describe = (item: AclResource): string =>
-    [item.Name === undefined ? "" : item.Description, ...getLinkedNames(item)]
+    [
+      item.Name === undefined ? "" : item.Description,
+      ...getLinkedNames(item),
+      item.ExpirationTime && t("expiresAt", { time: formatTime(Date.parse(item.ExpirationTime)) }),
+    ]
       .filter(Boolean)
       .join(" · ");
   return {
@@ -106,6 +115,15 @@ export function getAclResourceTitle({ Name, Description, AccessorID = "" }: AclR
   return Name || Description || AccessorID;
 }
 
-function getLinkedNames({ Policies, Roles }: AclResource): readonly string[] {
-  return [...(Policies ?? []), ...(Roles ?? [])].map(({ Name }) => Name);
+/** Describes the service and node identities of a token or a role. */
+export function listIdentities({ ServiceIdentities, NodeIdentities }: AclResource): string[] {
+  return [
+    ...(ServiceIdentities ?? []).map(({ ServiceName: name }) => t("namedService", { name })),
+    ...(NodeIdentities ?? []).map(({ NodeName: name }) => t("eventNode", { name })),
+  ];
+}
+
+function getLinkedNames(item: AclResource): readonly string[] {
+  const links = [...(item.Policies ?? []), ...(item.Roles ?? [])];
+  return [...links.map(({ Name }) => Name), ...listIdentities(item)];
 }

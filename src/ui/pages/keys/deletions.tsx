@@ -1,0 +1,60 @@
+import { useState } from "preact/hooks";
+import { CutNotice, useLimit } from "../../cut-list.tsx";
+import { buildListPath, type ListPageData, MAX_LIST_ROWS } from "../../list.tsx";
+import { useFetched } from "../../live.ts";
+import { formatTime, t } from "../../text.ts";
+import { buildKeyHref, buildUndoHref } from "./paths.tsx";
+
+interface DeletionRow {
+  readonly Key: string;
+  readonly Recursive: boolean;
+  readonly Change: string;
+  readonly Time: number;
+}
+
+interface DeletionsProps {
+  readonly folder: string;
+  readonly search: string;
+}
+
+const FIRST_SHOWN = 10;
+
+/** Lists what was deleted in a folder. That scans the history, so it waits for a click or a search. */
+export function RecentDeletions({ folder, search }: DeletionsProps) {
+  const [isOpened, setOpened] = useState(false);
+  const isOpen = isOpened || search !== "";
+  return (
+    <details
+      class="deletions"
+      open={isOpen}
+      onToggle={(event) => setOpened(event.currentTarget.open && search === "")}
+    >
+      <summary>{t("recentDeletions")}</summary>
+      {isOpen ? <DeletionList folder={folder} search={search} /> : null}
+    </details>
+  );
+}
+
+function DeletionList({ folder, search }: DeletionsProps) {
+  const [limit, raiseLimit] = useLimit(FIRST_SHOWN, MAX_LIST_ROWS);
+  const path = buildListPath("deleted-keys", { under: folder, search, limit: String(limit) });
+  const { value, error } = useFetched<ListPageData<DeletionRow>>(path);
+  if (value === undefined) return <p class="hint-above">{error || t("loading")}</p>;
+  if (value.Found === 0) return <p class="hint-above">{t("noDeletions")}</p>;
+  return (
+    <>
+      <ul class="plain">
+        {value.Rows.map(({ Key, Recursive, Change, Time }) => (
+          <li key={`${Change} ${Key}`}>
+            <a href={Recursive ? buildUndoHref(Key, Change) : buildKeyHref(Key)}>{Key || "/"}</a>{" "}
+            <small>
+              {t(Recursive ? "changeDeleteTree" : "changeDelete")}
+              {Time === 0 ? "" : ` · ${formatTime(Time)}`}
+            </small>
+          </li>
+        ))}
+      </ul>
+      <CutNotice remaining={value.Found - value.Rows.length} onMore={raiseLimit} />
+    </>
+  );
+}

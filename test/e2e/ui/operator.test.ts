@@ -97,6 +97,9 @@ describe("an operator in the web UI", { timeout: 600_000 }, () => {
     await click(page, "End maintenance");
     await page.getByRole("definition").getByText("Passing").waitFor();
     assert.equal(await listServingNodes(), "s1,s2");
+    const events = page.getByRole("listitem");
+    await events.filter({ hasText: /entered planned maintenance.*replace the disk/ }).waitFor();
+    await events.filter({ hasText: "left maintenance" }).waitFor();
 
     // This token may not write nodes.
     await page.getByRole("link", { name: "s2", exact: true }).click();

@@ -133,6 +133,11 @@ export class Client implements Disposable {
     Client.getOptions(client);
   }
 
+  /** @internal Replaces the scheduler of a client that has not sent a request yet. */
+  static setScheduler(client: Client, scheduler: RequestScheduler): void {
+    client.#scheduler = scheduler;
+  }
+
   /** @internal Returns the options that the next request would use. */
   static getOptions(client: Client): ClientOptions {
     const token = client.#readNewToken?.();
@@ -221,8 +226,9 @@ export class Client implements Disposable {
     };
     // The scheduler cannot shorten a blocking query whose parameters are part of the path.
     if (/[?&](index|hash)=/.test(path)) return send();
+    const getUrl = (): string => this.#url(path, { ...query, index: undefined, wait: undefined });
     try {
-      return await this.#scheduler.run({ query, isUrgent, signal, send });
+      return await this.#scheduler.run({ query, isUrgent, signal, send, getUrl });
     } catch (error) {
       if (!(error instanceof NotSentError)) throw error;
       throw this.#wrapError(error, { method, path, options });

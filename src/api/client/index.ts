@@ -50,6 +50,7 @@ export { acquireLock } from "./lock/acquire.ts";
 export { LockBusyError } from "./lock/distributed-lock.ts";
 export type { HeldLock } from "./lock/held-lock.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
+export { limitConnections } from "./shared-watch.ts";
 export { loadClock, type MonotonicClock, sleepUnlessAborted } from "./sleep.ts";
 export { parseArrayInBatches } from "./split-array.ts";
 export { followTokenFile } from "./token-file.ts";

@@ -14,16 +14,41 @@ interface Response {
 interface ScheduledRequest<T> {
   readonly query: Readonly<Record<string, unknown>>;
   readonly isUrgent: boolean;
+  /** Returns the path and the query string, without `index` and `wait`. */
+  readonly getUrl: () => string;
   readonly signal: AbortSignal | undefined;
   /** Sends the request, with these query parameters replaced. */
   readonly send: (overrides?: { readonly wait: string }) => Promise<T>;
 }
 
+export interface WatchedRead {
+  readonly url: string;
+  readonly index: string;
+  readonly waitMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Waits in place of the blocking queries that have no connection of their own. */
+export interface ChangeWaiter extends Disposable {
+  /** Resolves when the result may have changed, the time is up, or the signal aborts. */
+  waitForChange(read: WatchedRead): Promise<void>;
+}
+
 /** Gives renewals, blocking queries and other requests separate shares of the connections. */
 export class RequestScheduler {
-  readonly #ordinary = new RequestQueue(MAX_ORDINARY_REQUESTS);
+  readonly #ordinary: RequestQueue;
   readonly #urgent = new RequestQueue(MAX_URGENT_REQUESTS);
-  readonly #blocking = new RequestQueue(MAX_BLOCKING_QUERIES);
+  readonly #blocking: RequestQueue;
+  readonly #waiter: ChangeWaiter | undefined;
+
+  constructor(
+    limits = { ordinary: MAX_ORDINARY_REQUESTS, blocking: MAX_BLOCKING_QUERIES },
+    waiter?: ChangeWaiter,
+  ) {
+    this.#ordinary = new RequestQueue(limits.ordinary);
+    this.#blocking = new RequestQueue(limits.blocking);
+    this.#waiter = waiter;
+  }
 
   /** Sends a request in its turn. Rejects like `RequestQueue.run`. */
   run<T extends Response>(request: ScheduledRequest<T>): Promise<T> {
@@ -43,11 +68,12 @@ export class RequestScheduler {
   /** Rejects the requests that have not been sent. */
   close(): void {
     for (const queue of [this.#ordinary, this.#urgent, this.#blocking]) queue.close();
+    this.#waiter?.[Symbol.dispose]();
   }
 
   /** Emulates a blocking query, which would miss changes for minutes if it queued behind others. */
   async #poll<T extends Response>(
-    { query, signal, send }: ScheduledRequest<T>,
+    { query, signal, send, getUrl }: ScheduledRequest<T>,
     queue: RequestQueue,
   ): Promise<T> {
     const header = query["hash"] ? "x-consul-contenthash" : "x-consul-index";
@@ -55,6 +81,10 @@ export class RequestScheduler {
     const waitMs = parseWaitMs(query["wait"]);
     // The agent reports an invalid duration at once.
     if (waitMs === undefined) return queue.run(send, signal);
+    if (this.#waiter !== undefined && !query["hash"]) {
+      await this.#waiter.waitForChange({ url: getUrl(), index: version, waitMs, signal });
+      return queue.run(() => send({ wait: "1ms" }), signal);
+    }
     for (let remainingMs = waitMs; ; remainingMs -= POLL_INTERVAL_MS) {
       if (remainingMs > 0 && this.#blocking.hasFreeSlot)
         return this.#blocking.run(() => send({ wait: `${remainingMs}ms` }), signal);

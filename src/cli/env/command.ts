@@ -1,4 +1,4 @@
-import { type Client, isTransient } from "../../api/client/index.ts";
+import { type Client, isTransient, limitConnections } from "../../api/client/index.ts";
 import { mirrorLayers, parseLayers } from "../../api/mirror/index.ts";
 import { BadRequestError, type KvorumError } from "../../lib/util/errors.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
@@ -74,6 +74,7 @@ async function runProgram(client: Client, flags: FlagSet, terminal: Terminal): P
     terminal,
     log,
   });
+  limitConnections(client);
   try {
     await using settings = await mirrorLayers(
       client,

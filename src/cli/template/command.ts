@@ -1,3 +1,4 @@
+import { limitConnections } from "../../api/client/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { runWithClient } from "../command-helpers.ts";
@@ -27,6 +28,7 @@ the templates again.
   ],
   flags: TEMPLATE_FLAGS,
   run: runWithClient("Error rendering templates", async (client, flags, terminal) => {
+    limitConnections(client);
     await using runner = new TemplateRunner(client, parseTemplateOptions(flags), terminal);
     using _ = terminal.onInterrupt((signal) =>
       signal === "SIGHUP" ? runner.reload() : runner.stop(),

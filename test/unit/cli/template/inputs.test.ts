@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
+import type { Socket } from "node:net";
 import { describe, it } from "node:test";
 import { forwardTo, startProxy } from "../../../support/agent-proxy.ts";
 import { until } from "../../../support/until.ts";
@@ -196,6 +197,40 @@ describe("the inputs of kvorum template [slow]", () => {
     await site.waitFor("old old 0");
     assert.doesNotMatch(site.read("seen") ?? "", /old new|new old/);
   });
+
+  for (const hasSharedRoute of [true, false])
+    it(`follows many inputs on few connections, ${hasSharedRoute ? "with" : "without"} /v1/watch`, async (t) => {
+      const names = Array.from({ length: 30 }, (_, at) => `crowd-${hasSharedRoute}-${at}`);
+      const reads = names.map((name) => `{{ key "${name}/a" }}{{ service "${name}" | len }}`);
+      const writeAll = (value: string) =>
+        writeKeys(Object.fromEntries(names.map((name) => [`${name}/a`, value])));
+      await writeAll("a");
+      const forward = forwardTo(agent);
+      const sockets = new Set<Socket>();
+      let peak = 0;
+      let serviceReads = 0;
+      const proxy = await startProxy(t, (request, response) => {
+        sockets.add(request.socket);
+        peak = Math.max(peak, [...sockets].filter((socket) => socket.readable).length);
+        if (request.url?.startsWith("/v1/health/")) serviceReads++;
+        if (hasSharedRoute || !request.url?.startsWith("/v1/watch")) forward(request, response);
+        else response.writeHead(404).end();
+      });
+      const site = new TemplateSite(t, reads.join(""));
+      site.start(`-http-addr=${proxy.address}`);
+      await site.waitFor("a0".repeat(names.length));
+      for (const name of names) await register("first", name);
+      await site.waitFor("a1".repeat(names.length));
+      serviceReads = 0;
+      for (const [at, name] of names.entries()) {
+        if (at % 10 !== 9) continue;
+        await writeKeys({ [`${name}/a`]: "b" });
+        await until("the key arrives", () => site.read()?.[2 * at] === "b");
+      }
+      // The proxy can see a new connection before the end of the one that it replaces.
+      assert.ok(peak <= 2 * 9, `${peak} connections`);
+      if (hasSharedRoute) assert.ok(serviceReads < names.length, `${serviceReads} reads`);
+    });
 
   it("follows a local file", async (t) => {
     const site = new TemplateSite(t, '{{ file (print (env "DIR") "/part") }}');

@@ -59,6 +59,12 @@ export class MirrorCache implements AsyncDisposable {
     this.#saving ??= this.#save().then(() => new Timer(SAVE_INTERVAL_MS, resume).unref());
   }
 
+  /** Saves a copy at once. The caller must wait for the result before it saves another. */
+  saveNow(copy: MirrorCopy): Promise<void> {
+    this.#getCopy = () => copy;
+    return this.#save();
+  }
+
   /** Saves the remaining changes. */
   async [Symbol.asyncDispose](): Promise<void> {
     (await this.#saving)?.[Symbol.dispose]();

@@ -7,6 +7,7 @@ import { runWithClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
 import { LAYER_LISTS_FLAG, parseListStyle } from "../keys/tree.ts";
+import { DeferredSaves } from "./deferred-saves.ts";
 import { ProgramSupervisor } from "./supervisor.ts";
 import { buildVariables, type NamingOptions } from "./variables.ts";
 
@@ -31,7 +32,7 @@ export const envCommand: Command = {
       name: "cache-file",
       kind: "string",
       value: "path",
-      help: "Saves the last valid settings, and starts from them if the stored ones are unreadable or invalid.",
+      help: "Saves the last settings that worked, and starts from them if the stored ones are unreadable or invalid.",
     },
     {
       name: "from",
@@ -67,12 +68,14 @@ async function runProgram(client: Client, flags: FlagSet, terminal: Terminal): P
   const naming = parseNaming(flags, terminal);
   const log = (message: string): void =>
     terminal.error(`kvorum env: ${escapeToSingleLine(message)}`);
+  await using saves = new DeferredSaves();
   using supervisor = new ProgramSupervisor({
     words: flags.rest,
     waitMs: readDurationMs(flags, "wait", DEFAULT_WAIT_MS),
     killTimeoutMs: readDurationMs(flags, "kill-timeout", DEFAULT_KILL_TIMEOUT_MS),
     terminal,
     log,
+    onConfirmed: (variables) => saves.release(variables),
   });
   limitConnections(client);
   try {
@@ -84,6 +87,7 @@ async function runProgram(client: Client, flags: FlagSet, terminal: Terminal): P
         cacheFile: flags.string("cache-file"),
         signal: supervisor.stopped,
         onChange: (variables) => supervisor.update(variables),
+        deferSave: (variables, save) => saves.hold(variables, save),
         ...createErrorLog(log),
       },
     );

@@ -216,6 +216,47 @@ describe("kvorum env [slow]", () => {
     assert.equal(code, 1);
   });
 
+  it("returns to the previous settings if the program fails after a change", async (t) => {
+    await put("revert", { a: 1 });
+    const options = `-from=revert -wait=0s -cache-file=${createPath()}`;
+    const script = 'echo "$$ $A" >> "$1"; [ "$A" -gt 0 ] 2> /dev/null && exec sleep 600';
+    const { command, listStarts } = await start(t, options, script);
+    await put("revert", { a: SECRET });
+    await until("the program starts again", () => listStarts().length === 3);
+    assert.match(command.output, /failed after a change of A \(exit status 2\).*previous/);
+    assert.doesNotMatch(command.output, /ecret/);
+    await put("revert", { a: SECRET, unset: null });
+    await put("revert", { a: 2 });
+    await until("the next change applies", () => listStarts().includes("2"));
+    assert.deepEqual(listStarts(), ["1", SECRET, "1", "2"]);
+  });
+
+  it("saves only settings with which the program has stayed up or succeeded", async (t) => {
+    await put("proven", { t_a: 1 });
+    const cacheFile = createPath();
+    const options = ["-from=proven", "-wait=0s", `-cache-file=${cacheFile}`];
+    assert.equal((await run([...options, "false"])).code, 1);
+    assert.equal(existsSync(cacheFile), false);
+    const script = 'echo "$$ $T_A" >> "$1"; [ "$T_A" = 1 ] && exec sleep 600';
+    const { command, listStarts } = await start(t, options.join(" "), script);
+    await until("the settings are saved", () => existsSync(cacheFile));
+    await put("proven", { t_a: 2 });
+    await until("the program starts again", () => listStarts().length === 3);
+    await command.stop();
+    const offline = { CONSUL_HTTP_ADDR: `127.0.0.1:${await findClosedPort()}` };
+    assert.deepEqual(await readVariables(options, offline), { T_A: "1" });
+  });
+
+  it("exits if the program also fails with the previous settings", async (t) => {
+    await put("hopeless", { a: 1 });
+    const script = '[ -e "$1" ] && exit 4; echo "$$ $A" >> "$1"; exec sleep 600';
+    const { command } = await start(t, "-from=hopeless -wait=0s", script);
+    await put("hopeless", { a: 2 });
+    await until("the command ends", () => command.code !== undefined);
+    assert.equal(command.code, 4);
+    assert.match(command.output, /previous settings/);
+  });
+
   it("forwards signals, and restarts nothing after SIGTERM", async (t) => {
     await put("signals", { a: 1 });
     const [path, exitFile] = [createPath(), createPath()];

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { LIST_STYLES, type ListStyle, toFolderPrefix } from "../../../lib/util/nest-keys.ts";
-import { type Client, rejectUnknownFields } from "../../client/index.ts";
+import { type Client, type KvPair, rejectUnknownFields } from "../../client/index.ts";
 import { runCallback } from "../callbacks.ts";
 import { KeySnapshot, trimLeadingSlashes } from "../key-snapshot.ts";
 import { type KeyView, watchKeys } from "../key-view.ts";
@@ -47,6 +47,8 @@ export interface SettingsOptions<T>
 interface LayerOptions<T> extends Omit<SettingsOptions<T>, "document" | "lists"> {
   /** Runs when the settings are current and valid again after an error. */
   readonly onRecovery?: () => void;
+  /** Receives the function that saves new settings in `cacheFile`, which otherwise happens at once. */
+  readonly deferSave?: (value: T, save: () => Promise<void>) => void;
 }
 
 /** Validated settings, which are kept current until they are disposed of. */
@@ -230,14 +232,24 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
     const stored = new Map(entries.map(({ key, value }) => [key, value]));
     try {
       if (!isDeepStrictEqual(stored, this.#valid?.stored)) {
-        this.#valid = { stored, value: await this.#decode(mergeLayers(this.#layers, snapshot)) };
-        const index = entries.reduce((newest, entry) => Math.max(newest, entry.modifyIndex), 0);
-        this.#cache?.saveSoon(() => ({ index: String(index), entries }));
+        const value = await this.#decode(mergeLayers(this.#layers, snapshot));
+        this.#valid = { stored, value };
+        this.#save(value, entries);
       }
       this.#invalid = undefined;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       this.#invalid = error;
     }
+  }
+
+  #save(value: T, entries: readonly KvPair[]): void {
+    const cache = this.#cache;
+    if (cache === undefined) return;
+    const index = entries.reduce((newest, entry) => Math.max(newest, entry.modifyIndex), 0);
+    const copy = { index: String(index), entries };
+    const { deferSave } = this.#options;
+    if (deferSave === undefined) cache.saveSoon(() => copy);
+    else deferSave(value, () => cache.saveNow(copy));
   }
 }

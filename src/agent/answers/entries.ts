@@ -138,9 +138,9 @@ export class EntryTable {
     entry.invalidate(Number.NEGATIVE_INFINITY);
   }
 
-  deleteToken(token: string): void {
+  deleteIf(isSelected: (entry: Entry) => boolean): void {
     for (const entry of this.#byId.values()) {
-      if (entry.token !== token) continue;
+      if (!isSelected(entry)) continue;
       if (entry.space !== undefined) this.#spaces[entry.space].delete(entry.key);
       this.#forget(entry);
     }

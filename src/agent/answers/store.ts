@@ -114,6 +114,10 @@ export class AnswerStore implements Answers, Disposable {
     return related;
   }
 
+  discardUntracked(token: string): void {
+    this.#entries.deleteIf((entry) => entry.token === token && !entry.isTracked);
+  }
+
   /** Makes the next answers include a write that the servers have just accepted from this agent. */
   recordOwnChange(): void {
     this.#lease?.recordOwnChange();
@@ -151,7 +155,7 @@ export class AnswerStore implements Answers, Disposable {
       question.fetch(tracker ? { tracker, id } : undefined),
     ).catch((error) => {
       const isRefused = error instanceof KvorumError && error.code === "permission-denied";
-      if (isRefused) this.#entries.deleteToken(question.token);
+      if (isRefused) this.#entries.deleteIf(({ token }) => token === question.token);
       throw error;
     });
     const isTracked = answer.meta?.isTracked === true;

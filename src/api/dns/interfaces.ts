@@ -10,6 +10,8 @@ export interface DnsMemberList {
 /** The agent's own services and checks, which it knows without the servers. */
 export interface DnsRegistrations {
   services(): readonly Pick<ServiceInstance, "service" | "tags">[];
+  /** Returns `undefined` unless the agent has an instance with this ID. */
+  service(id: string): object | undefined;
   /** Returns the checks of an instance and of the node. */
   checksOf(serviceId: string): readonly { readonly checkId: string; readonly status: string }[];
 }

@@ -68,12 +68,20 @@ export class LocalKnowledge {
     return countRows(result) > 0 || this.#isRegisteredHere(lookup) ? FAILED_LOOKUP : found;
   }
 
-  /** Reports whether an instance's node has left, or the instance is in maintenance mode here. */
+  /** Reports whether an instance's node has left, or this agent has drained or removed it. */
   #isWithdrawn({ node, service }: InstanceWithChecks): boolean {
     const { members, registrations, nodeName } = this.#options;
     if (node.node !== nodeName) return members?.member(node.node)?.status === "left";
     const checks = registrations?.checksOf(service.id) ?? [];
-    return checks.some(({ checkId }) => isMaintenanceCheck(checkId));
+    return (
+      this.#isDeregistered(service) || checks.some(({ checkId }) => isMaintenanceCheck(checkId))
+    );
+  }
+
+  /** Reports whether this agent no longer has an instance of its node. The leader adds `consul`. */
+  #isDeregistered({ id }: ServiceInstance): boolean {
+    const { registrations } = this.#options;
+    return id !== "consul" && registrations !== undefined && !registrations.service(id);
   }
 
   #isRegisteredHere(lookup: NamedLookup): boolean {
@@ -86,7 +94,7 @@ export class LocalKnowledge {
     );
   }
 
-  /** Omits dead nodes, and this node's instances that have become critical. */
+  /** Omits dead nodes, and this node's instances that have become critical, or are gone. */
   #omitUnavailable(result: LookupResult, datacenter: string): LookupResult {
     const { members, registrations, nodeName, datacenter: ownDatacenter } = this.#options;
     const origin = result.kind === "query" ? result.found?.datacenter : datacenter;
@@ -99,6 +107,7 @@ export class LocalKnowledge {
     };
     const isAvailable = (instance: InstanceWithChecks): boolean => {
       const { node, service, checks } = instance;
+      if (node.node === nodeName && this.#isDeregistered(service)) return false;
       // The response already handles a known critical check, which a prepared query may ignore.
       const isUndecided = node.node === nodeName && !checks.some(isCritical);
       return (

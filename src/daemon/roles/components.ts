@@ -19,7 +19,8 @@ import {
 } from "../../model/index.ts";
 import type { AgentTokens } from "../config/index.ts";
 import { createDnsDenialExplainer } from "./access/dns-denials.ts";
-import { openAgentAcls } from "./access/open.ts";
+import { watchDnsPermissions } from "./access/dns-permissions.ts";
+import { type AgentAcls, openAgentAcls } from "./access/open.ts";
 import { createAgentApi } from "./agent-api.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
 import { runAutoReload } from "./auto-reload.ts";
@@ -141,30 +142,7 @@ export async function startAgentComponents(
   scope.use(readCache);
   const monitor = scope.use(startServingMonitor(agent, options));
   const { access } = acls;
-  const dns = await startDnsIfConfigured({
-    options,
-    outcomes: monitor,
-    explainEmptyLookup:
-      access &&
-      createDnsDenialExplainer({
-        platform,
-        resolveDnsToken: () => access.authorizer(tokens.forDns),
-        listNodeNames: () => pools?.lan.members().map(({ name }) => name) ?? [],
-      }),
-    backend: backends.common,
-    getToken: () => (config.access.enabled ? tokens.forDns : ""),
-    answers: backends.answers,
-    members: pools?.lan,
-    registrations: local,
-    scope,
-  });
-  let dnsToken = tokens.forDns;
-  scope.use(
-    tokens.onChange(() => {
-      if (tokens.forDns !== dnsToken) dns?.clearCache();
-      dnsToken = tokens.forDns;
-    }),
-  );
+  const dns = await startDns(agent, { backends, access, local, monitor }, options, scope);
   security.ownHttpsCertificate = getPendingCertificate(options);
   const secure = await loadHttpsOptions(config, platform.files, security.issuedForHttps);
   security.httpsCertificate = getConfiguredCertificate(config, secure?.credentials);
@@ -181,7 +159,7 @@ export async function startAgentComponents(
     reportReload,
     reloadTokens: acls.reloadTokens,
     local,
-    access: acls.access,
+    access,
     dns,
     openTaskEndpoint,
   };
@@ -194,7 +172,7 @@ export async function startAgentComponents(
     await startHttpServer({
       ...common,
       backend: backends.createHttp(local),
-      access: acls.access,
+      access,
       callers: agent.callers,
       cache,
       listenAddresses: config.http.listen,
@@ -208,6 +186,61 @@ export async function startAgentComponents(
   const watches = http.addresses.length > 0 ? await startWatches(http, options, scope) : undefined;
   scope.use(tokens.onChange(() => watches?.retryNow()));
   return { ...components, http, watches };
+}
+
+interface DnsDeps {
+  readonly backends: AgentBackends;
+  readonly access: AgentAcls["access"];
+  readonly local: LocalAgent;
+  readonly monitor: ServingMonitor;
+}
+
+/** Starts DNS, whose answers follow its token and the permissions of that token. */
+async function startDns(
+  { backend, pools, tokens }: RunningServer | RunningClient,
+  { backends, access, local, monitor }: DnsDeps,
+  options: NodeOptions,
+  scope: Scope,
+): Promise<DnsServer | undefined> {
+  const { config, platform } = options;
+  const { answers, relay } = backends;
+  const dns = await startDnsIfConfigured({
+    options,
+    outcomes: monitor,
+    explainEmptyLookup:
+      access &&
+      createDnsDenialExplainer({
+        platform,
+        resolveDnsToken: () => access.authorizer(tokens.forDns),
+        listNodeNames: () => pools?.lan.members().map(({ name }) => name) ?? [],
+      }),
+    backend: backends.common,
+    getToken: () => (config.access.enabled ? tokens.forDns : ""),
+    answers,
+    members: pools?.lan,
+    registrations: local,
+    scope,
+  });
+  if (dns === undefined || !config.access.enabled) return dns;
+  if (relay === undefined)
+    scope.use(
+      watchDnsPermissions({
+        backend,
+        answers,
+        tokens,
+        clock: platform.clock,
+        datacenter: config.datacenter,
+        intervalMs: config.access.tokenTtlMs,
+      }),
+    );
+  let dnsToken = tokens.forDns;
+  scope.use(
+    tokens.onChange(() => {
+      if (tokens.forDns !== dnsToken) dns.clearCache();
+      dnsToken = tokens.forDns;
+    }),
+  );
+  return dns;
 }
 
 function startHttpsIssuer(

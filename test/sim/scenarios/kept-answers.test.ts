@@ -115,6 +115,46 @@ describe("DNS in a zone that is cut off with one server", () => {
           assert.equal(await resolve(agent, name), [client.host, "10.9.0.1"].sort().join());
       await client.http("PUT", "/v1/agent/check/fail/c");
       assert.equal(await resolve(client), "10.9.0.1");
+      await client.http("PUT", "/v1/agent/service/deregister/web");
+      assert.equal(await resolve(client), "10.9.0.1");
+    }));
+});
+
+describe("a last answer", () => {
+  for (const change of ["nothing", "its policy", "its token"])
+    it(`is ${change === "nothing" ? "served" : "gone"} in an outage after ${change} has changed [slow]`, () =>
+      runScenario({ seed: 1, clients: 1, featureNames: ["acls"] }, async (world, api) => {
+        const client = world.getAgent(3);
+        await register(api, "10.9.0.1");
+        const rules = 'node "n" { policy = "read" } service "web" { policy = "read" }';
+        const reader = await api.withRules("dns", rules);
+        await client.http("PUT", "/v1/agent/token/dns", { body: { Token: reader.token } });
+        assert.equal(await resolve(client), "10.9.0.1");
+        await world.scheduler.sleep(500);
+        if (change === "its policy")
+          await api.put(`acl/policy/${await api.get("acl/policy/name/dns", "ID")}`, {
+            Name: "dns",
+          });
+        if (change === "its token")
+          await api.delete(`acl/token/${await reader.get("acl/token/self", "AccessorID")}`);
+        await world.scheduler.sleep(31_000);
+        using _ = world.partition([client], world.agents);
+        assert.equal((await resolve(client)) === "10.9.0.1", change === "nothing");
+      }));
+});
+
+describe("a client that restarts without a quorum", () => {
+  it("accepts heartbeats with a token that the remaining server knows [slow]", () =>
+    runScenario({ seed: 1, clients: 1, featureNames: ["acls"] }, async (world, api) => {
+      const client = world.getAgent(3);
+      const { token } = await api.withRules("app", 'service "web" { policy = "write" }');
+      const body = { Name: "web", Check: { CheckID: "c", TTL: "15s" } };
+      await client.http("PUT", "/v1/agent/service/register", { body, token });
+      await world.scheduler.sleep(1_000);
+      for (const at of [0, 1, 3]) world.getAgent(at).crash(false);
+      client.start();
+      await world.scheduler.sleep(10_000);
+      assert.equal((await client.http("PUT", "/v1/agent/check/pass/c", { token })).status, 200);
     }));
 });
 

@@ -133,6 +133,8 @@ describe("kvorum env [slow]", () => {
 
   it("exits with the status that a shell would report", async () => {
     await put("empty", {});
+    // An unreadable directory in the path would make a missing program a forbidden one.
+    const env = { PATH: "/usr/bin:/bin" };
     for (const [words, code] of [
       [["sh", "-c", "exit 7"], 7],
       [["sh", "-c", "kill -KILL $$"], 137],
@@ -140,7 +142,7 @@ describe("kvorum env [slow]", () => {
       [[directory], 126],
       [[`${process.execPath}/below`], 126],
     ] as const)
-      assert.equal((await run(["-from=empty", "--", ...words])).code, code, words.join(" "));
+      assert.equal((await run(["-from=empty", "--", ...words], env)).code, code, words.join(" "));
   });
 
   it("restarts once for a transaction, and not for a change that leaves the variables", async (t) => {

@@ -124,11 +124,7 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
       const isCallersToken = !["", ANONYMOUS_SECRET].includes(token) && !tokens.isOwn(token);
       const usesCache = config.downPolicy !== "allow" && config.downPolicy !== "deny";
       if (isCallersToken && usesCache && cached === undefined)
-        throw new KvorumError(
-          "unavailable",
-          `Cannot check the ACL token: ${getErrorMessage(error)}`,
-          { detail: UNCHECKED_TOKEN_DETAIL },
-        );
+        return this.#resolveWithoutLeader(token, error);
       return this.#applyDownPolicy(cached, tokens.isOwn(token) ? this.#ownTokenFallback : DENY_ALL);
     }
   }
@@ -227,9 +223,25 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
     throw new NoLeaderError();
   }
 
+  /**
+   * Asks any server about a token that is not cached, as after a restart in an outage. That server's
+   * copy stands in for the cache. A late answer still serves the caller's next request.
+   */
+  async #resolveWithoutLeader(token: string, cause: unknown): Promise<Authorizer> {
+    const { clock, isServer } = this.#options;
+    const resolving = isServer ? undefined : this.#resolveToken(token, "stale").catch(crashOnBug);
+    const authorizer = await waitAtMost(clock, OUTAGE_POLL_MS, resolving);
+    if (authorizer) return authorizer;
+    const message = `Cannot check the ACL token: ${getErrorMessage(cause)}`;
+    throw new KvorumError("unavailable", message, { detail: UNCHECKED_TOKEN_DETAIL });
+  }
+
   async #resolveAndRecord(token: string): Promise<Authorizer> {
     try {
-      const authorizer = await this.#resolveToken(token);
+      const authorizer = await this.#resolveToken(
+        token,
+        this.#options.isServer ? "stale" : "default",
+      );
       this.#hasFailed = false;
       return authorizer;
     } catch (error) {
@@ -239,9 +251,8 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
     }
   }
 
-  async #resolveToken(token: string): Promise<Authorizer> {
-    const { backend, datacenter, clock, isServer } = this.#options;
-    const consistency = isServer ? "stale" : "default";
+  async #resolveToken(token: string, consistency: "default" | "stale"): Promise<Authorizer> {
+    const { backend, datacenter, clock } = this.#options;
     const options = { ...DEFAULT_READ_OPTIONS, token, consistency } as const;
     const { value } = await backend.call("Acl.Resolve", { datacenter, options });
     if (this.#authorizers.needsPrecompiling(value.rules))

@@ -8,7 +8,7 @@ import { TokenFile } from "./token-file.ts";
 import type { AgentTokenStore } from "./tokens.ts";
 
 /** The ACL checks that an agent makes itself. */
-interface AgentAcls {
+export interface AgentAcls {
   /** `undefined` if ACLs are disabled. */
   readonly access: AgentAclResolver | undefined;
   /** Applies the tokens of a reloaded configuration. */

@@ -194,6 +194,7 @@ describe("last DNS answers that the agent knows to be outdated", () => {
     const own = {
       checkId: "pg",
       status: "passing",
+      isDeregistered: false,
       instances: [] as readonly InstanceWithChecks[],
     };
     let stored: readonly InstanceWithChecks[] | undefined;
@@ -205,6 +206,7 @@ describe("last DNS answers that the agent knows to be outdated", () => {
     };
     const registrations = {
       services: () => own.instances.map(({ service }) => service),
+      service: () => (own.isDeregistered ? undefined : {}),
       checksOf: () => [own],
     };
     const members = { member: () => ({ status: "alive" }) };
@@ -240,6 +242,14 @@ describe("last DNS answers that the agent knows to be outdated", () => {
     own.status = "passing";
     assert.match(await ask("pg"), /10\.0\.0\.1/);
   });
+
+  for (const failOpen of [false, true])
+    it(`omit a deregistered local instance, ${failOpen ? "with" : "without"} fail_open`, async (t) => {
+      const { own, ask } = await start(t, { failOpen });
+      await ask("pg", place("self", "10.0.0.1"));
+      own.isDeregistered = true;
+      assert.match(await ask("pg"), /SERVFAIL/);
+    });
 
   it("fail open for a critical local instance, unless it is in maintenance mode", async (t) => {
     const { own, ask } = await start(t, { failOpen: true });

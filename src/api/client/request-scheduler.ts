@@ -42,7 +42,10 @@ export class RequestScheduler {
   readonly #waiter: ChangeWaiter | undefined;
 
   constructor(
-    limits = { ordinary: MAX_ORDINARY_REQUESTS, blocking: MAX_BLOCKING_QUERIES },
+    limits: { readonly ordinary: number; readonly blocking: number } = {
+      ordinary: MAX_ORDINARY_REQUESTS,
+      blocking: MAX_BLOCKING_QUERIES,
+    },
     waiter?: ChangeWaiter,
   ) {
     this.#ordinary = new RequestQueue(limits.ordinary);

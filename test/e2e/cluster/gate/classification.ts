@@ -118,6 +118,7 @@ const METHODS = {
     Coordinate.Update; Coordinate.ListNodes; Coordinate.Node; Coordinate.Datacenters;
     Query.Create; Query.Update; Query.Delete; Query.Get; Query.List; Query.Resolve;
     Query.Instances; Query.Execute; Journal.Read; Event.Fire; Acl.Self; Acl.Resolve;
+    Acl.Explain;
     Acl.Replication; Acl.Login; Acl.Logout; Swarm.Authorities; Swarm.Restricted; Status.Leader;
     ConfigEntry.Read; ConfigEntry.Apply; ConfigEntry.Delete; Status.LogVersion; Swarm.Active;
     Status.WriteMark;

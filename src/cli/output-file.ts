@@ -88,6 +88,8 @@ export async function removeStateFolder(path: string): Promise<void> {
 /** A complete file beside its destination. Disposal removes it unless it has been swapped in. */
 export interface StagedFile extends AsyncDisposable {
   readonly path: string;
+  /** Returns the content that the file will replace, which is empty for a new file. */
+  readPrevious(): Promise<Buffer>;
   swap(): Promise<void>;
 }
 
@@ -120,7 +122,9 @@ export async function stageFile(
       throw error;
     }
     const swap = (): Promise<void> => withFileErrors(destination, () => rename(path, target));
-    return { path, swap, [Symbol.asyncDispose]: remove };
+    const readPrevious = (): Promise<Buffer> =>
+      withFileErrors(destination, async () => (old ? readFile(target) : Buffer.alloc(0)));
+    return { path, readPrevious, swap, [Symbol.asyncDispose]: remove };
   });
 }
 

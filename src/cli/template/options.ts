@@ -20,10 +20,12 @@ export interface TemplateOptions {
   readonly wait: { readonly minMs: number; readonly maxMs: number };
   readonly isOnce: boolean;
   readonly isDry: boolean;
+  readonly allowsEmpty: boolean;
   readonly allowsIncomplete: boolean;
 }
 
 export const TEMPLATE_FLAGS: readonly FlagSpec[] = [
+  { name: "allow-empty", kind: "bool", help: "Lets a file become empty or blank." },
   {
     name: "allow-incomplete",
     kind: "bool",
@@ -78,6 +80,7 @@ export function parseTemplateOptions(flags: FlagSet): TemplateOptions {
     wait: parseWait(flags.string("wait", "0")),
     isOnce: flags.bool("once"),
     isDry,
+    allowsEmpty: flags.bool("allow-empty"),
     allowsIncomplete: flags.bool("allow-incomplete"),
   };
 }

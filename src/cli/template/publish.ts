@@ -25,7 +25,7 @@ export async function replaceFiles(
   files: readonly RenderedFile[],
   context: PublishContext,
 ): Promise<string | undefined> {
-  const { check, mode } = context.options;
+  const { check, mode, allowsEmpty } = context.options;
   const changes = new Map<TemplateSpec, StagedFile>();
   try {
     for (const { spec, template, content } of files) {
@@ -33,6 +33,8 @@ export async function replaceFiles(
       const staged = await stageFile(destination, content, mode);
       if (staged === undefined) continue;
       changes.set(spec, staged);
+      if (!allowsEmpty && isBlank(content) && !isBlank(await staged.readPrevious()))
+        return `${destination} would become empty, so it stays. To accept that, add -allow-empty`;
       const checked = { path: staged.path, destination, content, source: template.text };
       const reason = check === undefined ? undefined : await runCheck(check, checked, context);
       if (reason !== undefined) return `The check rejected the new ${destination}: ${reason}`;
@@ -50,6 +52,10 @@ export async function replaceFiles(
   } finally {
     for (const staged of changes.values()) await staged[Symbol.asyncDispose]();
   }
+}
+
+function isBlank(content: Buffer): boolean {
+  return !/\S/.test(content.toString());
 }
 
 /**

@@ -84,6 +84,17 @@ describe("the files and commands of kvorum template [slow]", () => {
     assert.equal(site.read("ran"), undefined);
   });
 
+  it("empties a file only with -allow-empty", async (t) => {
+    await writeKeys({ "blank/a": "" });
+    for (const space of ["", " \t\n"]) {
+      const site = new TemplateSite(t, `{{ key "blank/a" }}${space}`);
+      assert.equal(await site.render(), space);
+      site.write("out", "old");
+      await site.assertRefused(/out would become empty.*-allow-empty/);
+      assert.equal(await site.render("-allow-empty"), space);
+    }
+  });
+
   it("retries a failed check and a failed command without another change", async (t) => {
     const site = new TemplateSite(t, "a");
     site.start(site.flag(`test -e "$DIR/up" && ${LOG_RELOAD}`), '-check=test -e "$DIR/ok"');

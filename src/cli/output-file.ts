@@ -3,6 +3,7 @@ import type { Stats } from "node:fs";
 import {
   chmod,
   mkdir,
+  mkdtemp,
   open,
   readdir,
   readFile,
@@ -11,9 +12,11 @@ import {
   rename,
   rm,
   stat,
+  symlink,
   writeFile,
 } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
+import { tmpdir } from "node:os";
+import { basename, dirname, join, resolve, sep } from "node:path";
 import type { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { getSystemErrorCode } from "../lib/util/errors.ts";
@@ -166,4 +169,55 @@ async function withFileErrors<T>(path: string, run: () => Promise<T>): Promise<T
 function ignoreMissing(error: unknown): undefined {
   if (getSystemErrorCode(error) !== "ENOENT") throw error;
   return undefined;
+}
+
+/** A temporary tree of links that shows the file system as it will be after the swap. */
+interface Preview extends AsyncDisposable {
+  /** Returns the path of a file within the preview. */
+  locate(path: string): string;
+}
+
+/** `copies` maps each destination to the file with its next content. Rejects with `FileError`. */
+export async function createPreview(copies: ReadonlyMap<string, string>): Promise<Preview> {
+  const links = new Map([...copies].map(([path, copy]) => [resolve(path), resolve(copy)]));
+  let root: string | undefined;
+  // This removes the links, and not their targets.
+  const remove = async (): Promise<void> => {
+    if (root !== undefined) await rm(root, { recursive: true, force: true });
+  };
+  try {
+    const created = await mkdtemp(join(tmpdir(), "kvorum-check-"));
+    root = created;
+    await linkFolder(sep, created, links);
+    return { locate: (path) => join(created, resolve(path)), [Symbol.asyncDispose]: remove };
+  } catch (error) {
+    await remove();
+    throw toFileError(error, "write", tmpdir());
+  }
+}
+
+/** Links each entry of a folder, which ends in a separator, and recreates those with a destination. */
+async function linkFolder(
+  folder: string,
+  root: string,
+  links: ReadonlyMap<string, string>,
+): Promise<void> {
+  await mkdir(join(root, folder), { recursive: true });
+  const destinations = [...links.keys()].filter((path) => path.startsWith(folder));
+  const needed = new Set(destinations.flatMap((path) => path.slice(folder.length).split(sep, 1)));
+  for (const name of new Set([...needed, ...(await listIfPermitted(folder))])) {
+    const path = folder + name;
+    if (needed.has(name) && !links.has(path)) await linkFolder(path + sep, root, links);
+    else await symlink(links.get(path) ?? path, join(root, path));
+  }
+}
+
+/** Returns nothing for a folder that the user may only pass through. */
+async function listIfPermitted(folder: string): Promise<readonly string[]> {
+  try {
+    return await readdir(folder);
+  } catch (error) {
+    if (getSystemErrorCode(error) !== "EACCES") throw error;
+    return [];
+  }
 }

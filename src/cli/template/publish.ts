@@ -2,7 +2,13 @@ import { basename, dirname, join } from "node:path";
 import type { Template } from "../../lib/template/syntax.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import { fileExists } from "../input.ts";
-import { removeStateFolder, type StagedFile, stageFile, writeStateFile } from "../output-file.ts";
+import {
+  createPreview,
+  removeStateFolder,
+  type StagedFile,
+  stageFile,
+  writeStateFile,
+} from "../output-file.ts";
 import { type HookContext, runCheck, runHook } from "./hooks.ts";
 import type { TemplateOptions, TemplateSpec } from "./options.ts";
 
@@ -25,20 +31,19 @@ export async function replaceFiles(
   files: readonly RenderedFile[],
   context: PublishContext,
 ): Promise<string | undefined> {
-  const { check, mode, allowsEmpty } = context.options;
+  const { mode, allowsEmpty } = context.options;
   const changes = new Map<TemplateSpec, StagedFile>();
   try {
-    for (const { spec, template, content } of files) {
+    for (const { spec, content } of files) {
       const { destination } = spec;
       const staged = await stageFile(destination, content, mode);
       if (staged === undefined) continue;
       changes.set(spec, staged);
       if (!allowsEmpty && isBlank(content) && !isBlank(await staged.readPrevious()))
         return `${destination} would become empty, so it stays. To accept that, add -allow-empty`;
-      const checked = { path: staged.path, destination, content, source: template.text };
-      const reason = check === undefined ? undefined : await runCheck(check, checked, context);
-      if (reason !== undefined) return `The check rejected the new ${destination}: ${reason}`;
     }
+    const rejection = await checkChanges(files, changes, context);
+    if (rejection !== undefined) return rejection;
     for (const { destination, command } of changes.keys())
       if (command !== undefined) await writeStateFile(getMarkPath(destination), []);
     for (const [{ destination }, staged] of changes) {
@@ -52,6 +57,31 @@ export async function replaceFiles(
   } finally {
     for (const staged of changes.values()) await staged[Symbol.asyncDispose]();
   }
+}
+
+/** Runs the check for each changed file. Returns why it has rejected one, or `undefined`. */
+async function checkChanges(
+  files: readonly RenderedFile[],
+  changes: ReadonlyMap<TemplateSpec, StagedFile>,
+  context: PublishContext,
+): Promise<string | undefined> {
+  const { check } = context.options;
+  if (check === undefined || changes.size === 0) return undefined;
+  const copies = new Map(
+    files.map(({ spec }) => [spec.destination, changes.get(spec)?.path ?? spec.destination]),
+  );
+  // One file can include another by its name.
+  await using preview = files.length > 1 ? await createPreview(copies) : undefined;
+  for (const { spec, template, content } of files) {
+    const staged = changes.get(spec);
+    if (staged === undefined) continue;
+    const { destination } = spec;
+    const path = preview?.locate(destination) ?? staged.path;
+    const checked = { path, destination, content, source: template.text };
+    const reason = await runCheck(check, checked, context);
+    if (reason !== undefined) return `The check rejected the new ${destination}: ${reason}`;
+  }
+  return undefined;
 }
 
 function isBlank(content: Buffer): boolean {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { chmodSync, lstatSync, readdirSync, statSync, symlinkSync } from "node:fs";
+import { chmodSync, existsSync, lstatSync, readdirSync, statSync, symlinkSync } from "node:fs";
 import { describe, it } from "node:test";
 import { until } from "../../../support/until.ts";
 import { useAclAgent } from "../../api/consul/acl-agent.ts";
@@ -93,6 +93,18 @@ describe("the files and commands of kvorum template [slow]", () => {
       await site.assertRefused(/out would become empty.*-allow-empty/);
       assert.equal(await site.render("-allow-empty"), space);
     }
+  });
+
+  it("shows a check all new files under their own names, beside the other files", async (t) => {
+    const site = new TemplateSite(t, "new");
+    site.write("out", "old");
+    site.write("static", "new");
+    const flags = [site.flag(), site.flag("", "in", "parts/second")];
+    const check = `-check=cd "$(dirname "$KVORUM_FILE")"; [ -e out ] || cd ..
+      echo "$PWD" > "$DIR/view"; cmp out parts/second && cmp out "../\${DIR##*/}/static"`;
+    assert.equal(await site.render(...flags, check), "new");
+    assert.deepEqual([site.read("parts/second"), site.read("static")], ["new", "new"]);
+    assert.equal(existsSync(site.read("view")?.trim() ?? "/"), false);
   });
 
   it("retries a failed check and a failed command without another change", async (t) => {

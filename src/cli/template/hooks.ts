@@ -6,10 +6,6 @@ import { startChildProcess } from "../child.ts";
 
 const TIMEOUT_MS = 30_000;
 const MAX_OUTPUT_BYTES = 4_096;
-const WORD = /[\p{L}\p{N}]+/gu;
-/** A shorter word occurs by chance within other words, so it is hidden only as a whole word. */
-const MIN_FRAGMENT_LENGTH = 4;
-const HIDDEN = "***";
 
 export interface HookContext {
   readonly env: Environment;
@@ -20,9 +16,8 @@ export interface HookContext {
 interface CheckedFile {
   readonly path: string;
   readonly destination: string;
-  readonly content: Buffer;
-  /** The template, whose own words are not values. */
-  readonly source: string;
+  /** Removes the values from the check's output. */
+  readonly hideValues: (output: string) => Promise<string>;
 }
 
 /** Runs a command in `/bin/sh`. Returns why it has failed, or `undefined` if it has succeeded. */
@@ -60,22 +55,6 @@ export async function runCheck(
       output = Buffer.concat([output, chunk]).subarray(0, MAX_OUTPUT_BYTES);
   });
   if (reason === undefined) return undefined;
-  const explanation = hideValues(output.toString().trim(), file);
+  const explanation = await file.hideValues(output.toString().trim());
   return explanation === "" ? reason : `${reason}: ${explanation}`;
-}
-
-/** Hides the words that a check has quoted from the file, unless the template itself has them. */
-function hideValues(output: string, { path, destination, content, source }: CheckedFile): string {
-  const text = content.toString();
-  const fileWords = new Set(text.match(WORD));
-  const templateWords = new Set(source.match(WORD));
-  const isFromFile = (word: string): boolean =>
-    word.length < MIN_FRAGMENT_LENGTH ? fileWords.has(word) : text.includes(word);
-  const hideWord = (word: string): string =>
-    !templateWords.has(word) && isFromFile(word) ? HIDDEN : word;
-  const parts = output.split(path).map((part, at) => {
-    const [lineNumber = ""] = (at > 0 && /^:\d+/.exec(part)) || [];
-    return lineNumber + part.slice(lineNumber.length).replace(WORD, hideWord);
-  });
-  return parts.join(destination);
 }

@@ -10,6 +10,7 @@ import {
   writeStateFile,
 } from "../output-file.ts";
 import { type HookContext, runCheck, runHook } from "./hooks.ts";
+import { createMask, type Mask } from "./mask.ts";
 import type { TemplateOptions, TemplateSpec } from "./options.ts";
 
 export interface RenderedFile {
@@ -72,16 +73,37 @@ async function checkChanges(
   );
   // One file can include another by its name.
   await using preview = files.length > 1 ? await createPreview(copies) : undefined;
-  for (const { spec, template, content } of files) {
-    const staged = changes.get(spec);
-    if (staged === undefined) continue;
-    const { destination } = spec;
-    const path = preview?.locate(destination) ?? staged.path;
-    const checked = { path, destination, content, source: template.text };
+  const paths = [...copies].map(([destination, copy]) => ({
+    path: preview?.locate(destination) ?? copy,
+    destination,
+  }));
+  const hideValues = async (output: string): Promise<string> => {
+    // A check can quote any file that the checked one includes, in either version.
+    const previous = await Promise.all([...changes.values()].map((it) => it.readPrevious()));
+    const values = [...files.map(({ content }) => content), ...previous];
+    const templates = files.map(({ template }) => template.text);
+    return maskAroundPaths(output, paths, createMask({ values, templates }));
+  };
+  for (const [{ destination }, staged] of changes) {
+    const checked = { path: preview?.locate(destination) ?? staged.path, destination, hideValues };
     const reason = await runCheck(check, checked, context);
     if (reason !== undefined) return `The check rejected the new ${destination}: ${reason}`;
   }
   return undefined;
+}
+
+/** Masks a check's output, but turns the paths into destinations, and keeps their line numbers. */
+function maskAroundPaths(
+  output: string,
+  [first, ...others]: readonly { readonly path: string; readonly destination: string }[],
+  mask: Mask,
+): string {
+  if (first === undefined) return mask(output);
+  const parts = output.split(first.path).map((part, at) => {
+    const [lineNumber = ""] = (at > 0 && /^:\d+/.exec(part)) || [];
+    return lineNumber + maskAroundPaths(part.slice(lineNumber.length), others, mask);
+  });
+  return parts.join(first.destination);
 }
 
 function isBlank(content: Buffer): boolean {

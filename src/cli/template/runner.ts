@@ -99,7 +99,8 @@ export class TemplateRunner implements AsyncDisposable {
     this.#needsRendering = false;
     const context = { env: this.#terminal.env, timeMs: realClock.wall() };
     const files: RenderedFile[] = [];
-    const { obstacle } = this.#inputs.render((rendering) => {
+    const texts = [...(this.#templates?.values() ?? [])].map(({ text }) => text);
+    const obstacle = this.#inputs.render(texts, (rendering) => {
       for (const [spec, template] of this.#templates ?? [])
         files.push({ spec, template, content: renderTemplate(template, rendering, context) });
     });

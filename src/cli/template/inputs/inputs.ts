@@ -1,7 +1,8 @@
+import { createMask } from "../mask.ts";
 import { KeySource } from "./key-source.ts";
 import type { QueryContext } from "./queries.ts";
 import { QueryWatch } from "./query-watch.ts";
-import { Rendering } from "./rendering.ts";
+import { type Obstacle, Rendering } from "./rendering.ts";
 
 /** Watches exactly the inputs that the last rendering has asked for. */
 export class TemplateInputs implements AsyncDisposable {
@@ -22,19 +23,43 @@ export class TemplateInputs implements AsyncDisposable {
     return [...this.#watches.values(), ...this.#keySources.values()].some((it) => it.isLoading);
   }
 
-  /** Runs `execute`, which must not wait, so that it sees the inputs at one moment. */
-  render(execute: (rendering: Rendering) => void): Rendering {
+  /**
+   * Runs `execute`, which must not wait, so that it sees the inputs at one moment. Returns the
+   * obstacle, if there is one. `templates` has the text of the templates.
+   */
+  render(
+    templates: readonly string[],
+    execute: (rendering: Rendering) => void,
+  ): Obstacle | undefined {
     for (const source of this.#keySources.values()) source.advance();
     const rendering = new Rendering(this.#watches, this.#keySources);
     execute(rendering);
+    const obstacle = this.#hideValues(rendering, templates);
     // The old watches stay, because a change to one of them can reduce the number of inputs.
     if (!rendering.isOverLimit) this.#watch(rendering);
-    return rendering;
+    return obstacle;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#watch(new Rendering());
     await Promise.all(this.#tasks);
+  }
+
+  /** Returns the obstacle without values, which a template can make a part of a name. */
+  #hideValues(rendering: Rendering, templates: readonly string[]): Obstacle | undefined {
+    const { obstacle, queries, keyUsages } = rendering;
+    if (obstacle === undefined || obstacle.kind === "loading") return obstacle;
+    const known = [...this.#keySources.values()].map((source) => source.listNamesAndValues());
+    const names = [
+      ...queries.keys(),
+      ...[...keyUsages].flatMap(([dc, { certain, guesses }]) => [dc, ...certain, ...guesses]),
+      ...known.flatMap((source) => source.names),
+    ];
+    const values = [
+      ...known.flatMap((source) => source.values),
+      ...[...this.#watches.values()].map((watch) => watch.text),
+    ];
+    return { ...obstacle, message: createMask({ values, templates, names })(obstacle.message) };
   }
 
   #watch({ queries, keyUsages }: Rendering): void {

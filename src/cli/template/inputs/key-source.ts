@@ -51,6 +51,12 @@ export class KeySource implements Disposable {
     return this.#next !== undefined && view?.snapshot === undefined && view?.error === undefined;
   }
 
+  /** Lists the names that an error can quote, and the values from which they may be computed. */
+  listNamesAndValues(): { names: readonly string[]; values: readonly Buffer[] } {
+    const names = [...(this.#current?.names ?? []), ...(this.#next?.names ?? [])];
+    return { names, values: this.#previous?.list().map(({ value }) => value) ?? [] };
+  }
+
   /** Moves to the next view if it has loaded. Call it before templates read. */
   advance(): void {
     if (this.#next?.view?.snapshot !== undefined) {

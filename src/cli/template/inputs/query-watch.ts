@@ -29,6 +29,11 @@ export class QueryWatch implements Disposable {
     return this.#result === undefined && this.error === undefined;
   }
 
+  /** The last result if it is text, such as a file's content. */
+  get text(): string {
+    return typeof this.#result?.value === "string" ? this.#result.value : "";
+  }
+
   /** Returns the last result, which is decoded only once. Every call must pass the same decoder. */
   get<T>(decode: (json: JsonValue) => T): T | undefined {
     if (this.#result !== undefined) this.#decoded ??= { value: decode(this.#result.value) };

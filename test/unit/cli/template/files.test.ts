@@ -107,6 +107,19 @@ describe("the files and commands of kvorum template [slow]", () => {
     assert.equal(existsSync(site.read("view")?.trim() ?? "/"), false);
   });
 
+  it("hides the old and new values of all files in a check's output", async (t) => {
+    const site = new TemplateSite(t, 'one {{ key "mask/a" }} ');
+    site.write("other", 'two {{ key "mask/b" }} ');
+    site.write("last", 'three {{ key "mask/c" }} ');
+    const flags = [site.flag(), site.flag("", "other", "second"), site.flag("", "last", "third")];
+    await writeKeys({ "mask/a": "alpha", "mask/b": "beta", "mask/c": "gamma" });
+    await site.render(...flags);
+    await writeKeys({ "mask/a": "delta", "mask/b": "omega" });
+    const check = `-check=cd "$DIR"; cat out second third .*.second; echo "$KVORUM_FILE:7"; false`;
+    const log = await site.assertRefused(/exit status 1/, ...flags, check);
+    assert.ok(log.endsWith(`one *** two *** three *** two *** ${site.path("out")}:7\n`), log);
+  });
+
   it("retries a failed check and a failed command without another change", async (t) => {
     const site = new TemplateSite(t, "a");
     site.start(site.flag(`test -e "$DIR/up" && ${LOG_RELOAD}`), '-check=test -e "$DIR/ok"');

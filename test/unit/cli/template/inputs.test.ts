@@ -232,6 +232,27 @@ describe("the inputs of kvorum template [slow]", () => {
       if (hasSharedRoute) assert.ok(serviceReads < names.length, `${serviceReads} reads`);
     });
 
+  for (const [read, message] of [
+    ['key (print "named/" $value)', /Waiting for the key "named\/\*\*\*"/],
+    ['safeLs (print "named/" (toLower $value))', /Waiting for keys under "named\/\*\*\*"/],
+    ['key (print "denied/" $value)', /Permission denied.*denied\/\*\*\*/],
+    ['ls (print "denied/" $value)', /Permission denied.*denied\/\*\*\*/],
+    ['layers (print "named/" $value)', /named\/\*\*\*: no such key/],
+    ["service $value", /the service "\*\*\*": Permission denied/],
+    ["node $value", /the node "\*\*\*": Permission denied/],
+    ['file (print "/nonexistent/" $value)', /nonexistent\/\*\*\*: no such file/],
+  ] as const)
+    it(`hides a value that is a part of a name in ${read}`, async (t) => {
+      await writeKeys({ "named/value": "SEKRET", "named/prose": "Waiting for Permission" });
+      await register("SEKRET", "named");
+      const values = '{{ key "named/prose" }}{{ $value := key "named/value" }}';
+      const site = new TemplateSite(t, `${values}{{ ${read} }}`);
+      site.env["KVORUM_HTTP_TOKEN"] = await createToken('key_prefix "named/" { policy = "read" }');
+      const command = site.start();
+      await site.waitForLog(message);
+      assert.doesNotMatch(command.output, /sekret/i);
+    });
+
   it("follows a local file", async (t) => {
     const site = new TemplateSite(t, '{{ file (print (env "DIR") "/part") }}');
     site.write("part", "a");

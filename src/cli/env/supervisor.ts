@@ -3,6 +3,7 @@ import { realClock } from "../../lib/platform/index.ts";
 import { type ChildProcessHandle, SIGNAL_EXIT_BASE, startChildProcess } from "../child.ts";
 import type { Terminal } from "../command.ts";
 import { stopProcessTree } from "../consul/lock/process-tree.ts";
+import { startWatchdog } from "../consul/lock/watchdog.ts";
 import { listChangedNames, type Variables } from "./variables.ts";
 
 /** Continual changes delay a restart by at most this many quiet periods. */
@@ -85,10 +86,14 @@ export class ProgramSupervisor implements Disposable {
   /** Returns the program's exit code, once it has ended and no further start is due. */
   async run(variables: Variables): Promise<number> {
     this.#latest = variables;
+    using watchdog = startWatchdog(({ message }) =>
+      this.#options.log(`The watchdog failed, so SIGKILL would not stop the program: ${message}`),
+    );
     let next: Start | undefined = { variables, fallback: undefined };
     let exitCode = this.#stopExitCode;
     while (next !== undefined && !this.stopped.aborted) {
       const program = this.#start(next);
+      watchdog.arm(program.child.pid ?? 0, Number.POSITIVE_INFINITY);
       const trial = realClock.after(TRIAL_MS, () => this.#confirm(program));
       const result = await program.child.ended;
       trial[Symbol.dispose]();

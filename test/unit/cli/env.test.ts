@@ -259,6 +259,24 @@ describe("kvorum env [slow]", () => {
     assert.match(command.output, /previous settings/);
   });
 
+  it("stops the program if the command is killed", async (t) => {
+    await put("orphan", { a: 1 });
+    const path = createPath();
+    const args = ["env", "-from=orphan", "-wait=0s", "--", "sh", "-c", RECORD_AND_WAIT, "sh", path];
+    const logFile = createPath();
+    const command = new RunningProgram({ command: PROGRAM, args, logFile, env: getEnv() });
+    const listPids = () => readLines(path).map((line) => Number.parseInt(line, 10));
+    t.after(async () => {
+      await command.terminate();
+      for (const pid of listPids().filter(isAlive)) process.kill(pid, "SIGKILL");
+    });
+    await until("the program starts", () => listPids().length === 1);
+    await put("orphan", { a: 2 });
+    await until("the program restarts", () => listPids().length === 2);
+    process.kill(command.pid, "SIGKILL");
+    await until("the program ends", () => !listPids().some(isAlive));
+  });
+
   it("forwards signals, and restarts nothing after SIGTERM", async (t) => {
     await put("signals", { a: 1 });
     const [path, exitFile] = [createPath(), createPath()];

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { fileURLToPath } from "node:url";
 
-/** A process that stops the command if `kvorum lock` is killed or suspended. */
+/** A process that stops the command if `kvorum lock` or `kvorum env` is killed, or a lease ends. */
 export interface Watchdog extends Disposable {
   /** Variables that identify the command, in case this process dies before it calls `arm`. */
   readonly env: Readonly<Record<string, string>>;

@@ -6,6 +6,7 @@ import {
   getMissingPermission,
   isAgentAbsent,
   isHiddenResult,
+  StatusError,
 } from "../api/client/index.ts";
 import type { Terminal } from "./command.ts";
 import { watchForFreeze } from "./frozen-agent.ts";
@@ -19,6 +20,8 @@ export class AdvisingClient extends Client {
   hasHiddenResults = false;
   /** Whether any response has shown that the agent has ACLs enabled. */
   hasAcls = false;
+  /** The file that the token comes from, if any. */
+  tokenFile: string | undefined;
   #needsToken = false;
   #hasReportedFreeze = false;
   readonly #terminal: Terminal;
@@ -68,6 +71,18 @@ export class AdvisingClient extends Client {
   /** Gives the advice for a denial that no response's headers show, such as that of a stream. */
   adviseOnFailure(error: unknown): void {
     if (this.isAnonymous && isHiddenResult(error)) this.#terminal.advise?.(NO_TOKEN_ADVICE);
+  }
+
+  /** Returns an error's message for a log. That of a refusal includes the remedy. */
+  describeError(error: Error): string {
+    if (!(error instanceof StatusError) || error.status !== 403) return error.message;
+    if (error.detail) return `${error.message}. Missing permission: ${error.detail}`;
+    // As in Consul, only this text tells an unknown token from a denial.
+    if (!error.body.includes("ACL not found")) return error.message;
+    const remedy = this.tokenFile
+      ? `Write a valid token to ${this.tokenFile}`
+      : "Use a valid token";
+    return `ACL not found (status 403): the token is wrong, deleted or expired. ${remedy}`;
   }
 
   get #address(): string {

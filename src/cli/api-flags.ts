@@ -148,8 +148,10 @@ export async function createClientFromFlags(
     );
   const client = new AdvisingClient(options, terminal);
   const file = flags.string("token-file", tokenFile);
-  if (file !== "" && !flags.has("token"))
+  if (file !== "" && !flags.has("token")) {
     Client.setTokenSource(client, followTokenFile(file, token));
+    client.tokenFile = file;
+  }
   return client;
 }
 

@@ -1,7 +1,7 @@
-import type { Client } from "../api/client/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { FileError } from "../lib/util/file-error.ts";
 import { indentJson, type JsonValue, writeJson } from "../lib/util/json.ts";
+import type { AdvisingClient } from "./advising-client.ts";
 import { createClientFromFlags } from "./api-flags.ts";
 import { type Command, formatCommandHelp, type Terminal } from "./command.ts";
 import type { FlagSet } from "./flags.ts";
@@ -21,7 +21,7 @@ class StepError extends KvorumError {}
  */
 export async function withApiClient(
   { flags, terminal, errorPrefix }: CommandContext & { readonly errorPrefix: string },
-  task: (client: Client) => Promise<number>,
+  task: (client: AdvisingClient) => Promise<number>,
 ): Promise<number> {
   try {
     using client = await createClientFromFlags(flags, terminal).catch(
@@ -39,7 +39,7 @@ export async function withApiClient(
 /** Builds the `run` function of a command that does all its work in `withApiClient`. */
 export function runWithClient(
   errorPrefix: string,
-  task: (client: Client, flags: FlagSet, terminal: Terminal) => Promise<number>,
+  task: (client: AdvisingClient, flags: FlagSet, terminal: Terminal) => Promise<number>,
 ): Command["run"] {
   return (flags, terminal) =>
     withApiClient({ flags, terminal, errorPrefix }, (client) => task(client, flags, terminal));

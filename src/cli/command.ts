@@ -7,6 +7,7 @@ import {
   HelpRequest,
   type ParsedFlags,
   parseFlags,
+  UnknownFlagError,
 } from "./flags.ts";
 import { describeIgnoredInput } from "./ignored-input.ts";
 import { describeUnknownFormat, PRETTY_FORMAT_FLAG } from "./json-format.ts";
@@ -66,6 +67,8 @@ export interface Command {
    * list of valid flags.
    */
   readonly formatFlagError?: (message: string) => string;
+  /** What to do instead of passing another tool's flag, by the name of that flag. */
+  readonly foreignFlags?: ReadonlyMap<string, string>;
   /** The exit code of a flag or argument error, if it is not 1. */
   readonly flagErrorExitCode?: number;
   readonly run: CommandHandler;
@@ -93,7 +96,9 @@ export async function runCommand(
     }
     if (!(error instanceof FlagError)) throw error;
     terminal.error(error.message);
-    terminal.error(formatFlagList(specs));
+    const remedy =
+      error instanceof UnknownFlagError ? command.foreignFlags?.get(error.flag) : undefined;
+    terminal.error(remedy ?? formatFlagList(specs));
     if (command.formatFlagError !== undefined)
       terminal.error(command.formatFlagError(error.message));
     return command.flagErrorExitCode ?? 1;

@@ -46,6 +46,15 @@ export class FlagError extends Error {
   override readonly name = "FlagError";
 }
 
+export class UnknownFlagError extends FlagError {
+  readonly flag: string;
+
+  constructor(flag: string) {
+    super(`flag provided but not defined: -${flag}`);
+    this.flag = flag;
+  }
+}
+
 /** Thrown when `-h`, `-help` or `--help` is specified. */
 export class HelpRequest extends Error {
   override readonly name = "HelpRequest";
@@ -74,9 +83,7 @@ export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]):
     if (name === "" || name.startsWith("-")) throw new FlagError(`bad flag syntax: ${word}`);
     const spec = byName.get(name);
     if (spec === undefined)
-      throw name === "h" || name === "help"
-        ? new HelpRequest()
-        : new FlagError(`flag provided but not defined: -${name}`);
+      throw name === "h" || name === "help" ? new HelpRequest() : new UnknownFlagError(name);
     let text = match[2];
     if (text === undefined && spec.kind === "bool") text = "true";
     else if (text === undefined) {

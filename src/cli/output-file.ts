@@ -124,11 +124,20 @@ export async function stageFile(
       await remove();
       throw error;
     }
-    const swap = (): Promise<void> => withFileErrors(destination, () => rename(path, target));
+    const swap = (): Promise<void> => withFileErrors(destination, () => replaceFile(path, target));
     const readPrevious = (): Promise<Buffer> =>
       withFileErrors(destination, async () => (old ? readFile(target) : Buffer.alloc(0)));
     return { path, readPrevious, swap, [Symbol.asyncDispose]: remove };
   });
+}
+
+async function replaceFile(copy: string, target: string): Promise<void> {
+  try {
+    await rename(copy, target);
+  } catch (error) {
+    if (getSystemErrorCode(error) !== "EBUSY") throw error;
+    throw new FileError(`${target} is a mount point. Mount its directory instead of the file`);
+  }
 }
 
 /** Returns the file to replace. A link stays a link, even if its target does not exist yet. */

@@ -1,11 +1,13 @@
-import { type Client, isTransient, limitConnections } from "../../api/client/index.ts";
+import { isTransient, limitConnections, StatusError } from "../../api/client/index.ts";
 import { mirrorLayers, parseLayers } from "../../api/mirror/index.ts";
-import { BadRequestError, type KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import type { AdvisingClient } from "../advising-client.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { runWithClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
+import { COMMON_FOREIGN_FLAGS } from "../foreign-flags.ts";
 import { LAYER_LISTS_FLAG, parseListStyle } from "../keys/tree.ts";
 import { DeferredSaves } from "./deferred-saves.ts";
 import { ProgramSupervisor } from "./supervisor.ts";
@@ -58,14 +60,22 @@ export const envCommand: Command = {
       help: "Restarts once the settings have not changed for this long, or after four times as long. Defaults to 1s.",
     },
   ],
+  foreignFlags: new Map([
+    ...COMMON_FOREIGN_FLAGS,
+    ["upcase", "Omit -upcase. The names of variables are always in upper case"],
+  ]),
   run: runWithClient("Error", runProgram),
 };
 
-async function runProgram(client: Client, flags: FlagSet, terminal: Terminal): Promise<number> {
+async function runProgram(
+  client: AdvisingClient,
+  flags: FlagSet,
+  terminal: Terminal,
+): Promise<number> {
+  const naming = parseNaming(flags, terminal);
   if (!flags.has("from")) throw new BadRequestError("Name the settings with -from");
   if (flags.rest[0] === "") throw new BadRequestError("The name of the program is empty");
   const layers = parseLayers(flags.strings("from"), parseListStyle(flags));
-  const naming = parseNaming(flags, terminal);
   const log = (message: string): void =>
     terminal.error(`kvorum env: ${escapeToSingleLine(message)}`);
   await using saves = new DeferredSaves();
@@ -88,7 +98,7 @@ async function runProgram(client: Client, flags: FlagSet, terminal: Terminal): P
         signal: supervisor.stopped,
         onChange: (variables) => supervisor.update(variables),
         deferSave: (variables, save) => saves.hold(variables, save),
-        ...createErrorLog(log),
+        ...createErrorLog(client, log),
       },
     );
     if (flags.bool("once")) await settings[Symbol.asyncDispose]();
@@ -98,12 +108,18 @@ async function runProgram(client: Client, flags: FlagSet, terminal: Terminal): P
     return exitCode;
   } catch (error) {
     if (supervisor.stopped.aborted) return supervisor.stopExitCode;
-    throw error;
+    if (!(error instanceof StatusError)) throw error;
+    throw new KvorumError(error.code, client.describeError(error), { cause: error });
   }
 }
 
 function parseNaming(flags: FlagSet, { env }: Terminal): NamingOptions {
   const prefix = flags.string("prefix");
+  // In envconsul, this flag names the keys.
+  if (prefix.includes("/"))
+    throw new BadRequestError(
+      `-prefix precedes the names of variables. To read a folder, use -from=${prefix.replace(/\/*$/, "/")}`,
+    );
   if (flags.has("prefix") && !/^[A-Za-z_]\w*$/.test(prefix))
     throw new BadRequestError("-prefix must be a letter or _, followed by letters, digits and _");
   return { prefix, inherited: env, allowed: flags.strings("allow") };
@@ -116,7 +132,10 @@ function readDurationMs(flags: FlagSet, name: string, defaultMs: number): number
 }
 
 /** Returns callbacks that log each failure once, although its request is retried every second. */
-function createErrorLog(log: (message: string) => void): {
+function createErrorLog(
+  client: AdvisingClient,
+  log: (message: string) => void,
+): {
   readonly onError: (error: KvorumError) => void;
   readonly onRecovery: () => void;
 } {
@@ -127,7 +146,7 @@ function createErrorLog(log: (message: string) => void): {
       // The mirror reports invalid settings only if the reason is new.
       if (kind !== "config" && loggedKinds.has(kind)) return;
       loggedKinds.add(kind);
-      log(`Using the last valid settings. ${error.message}`);
+      log(`Using the last valid settings. ${client.describeError(error)}`);
     },
     onRecovery() {
       loggedKinds.clear();

@@ -2,6 +2,7 @@ import { limitConnections } from "../../api/client/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { runWithClient } from "../command-helpers.ts";
+import { COMMON_FOREIGN_FLAGS } from "../foreign-flags.ts";
 import { parseTemplateOptions, TEMPLATE_FLAGS } from "./options.ts";
 import { TemplateRunner } from "./runner.ts";
 
@@ -27,6 +28,7 @@ the templates again.
     },
   ],
   flags: TEMPLATE_FLAGS,
+  foreignFlags: new Map(COMMON_FOREIGN_FLAGS),
   run: runWithClient("Error rendering templates", async (client, flags, terminal) => {
     limitConnections(client);
     await using runner = new TemplateRunner(client, parseTemplateOptions(flags), terminal);

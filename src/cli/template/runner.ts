@@ -1,9 +1,9 @@
-import type { Client } from "../../api/client/index.ts";
 import { realClock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { TemplateError } from "../../lib/template/errors.ts";
 import type { Template } from "../../lib/template/syntax.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
 import { FileError } from "../../lib/util/file-error.ts";
+import type { AdvisingClient } from "../advising-client.ts";
 import type { Terminal } from "../command.ts";
 import { escapeControlCharacters, escapeToSingleLine } from "../escape.ts";
 import { TemplateInputs } from "./inputs/inputs.ts";
@@ -37,7 +37,7 @@ export class TemplateRunner implements AsyncDisposable {
   #problem: string | undefined;
   #exitCode: number;
 
-  constructor(client: Client, options: TemplateOptions, terminal: Terminal) {
+  constructor(client: AdvisingClient, options: TemplateOptions, terminal: Terminal) {
     this.#options = options;
     this.#terminal = terminal;
     // An interrupted `-once` has not done its job.

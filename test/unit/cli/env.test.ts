@@ -116,6 +116,10 @@ describe("kvorum env [slow]", () => {
       ["-from=/", /empty name/],
       ["-once", /-from/],
       ["-from=a -prefix=", /-prefix must/],
+      ["-prefix=shop/f", /-from=shop\/f\/\n/],
+      ["-upcase", /Omit -upcase/],
+      ["-config=a.hcl", /reads no configuration file/],
+      ["-from=a -token=deleted", /ACL not found.*Use a valid token/s],
       ["-from=a -wait=-1s", /-wait must/],
     ] as const) {
       const { code, err } = await run([...options.split(" "), "--", "true"]);
@@ -200,6 +204,7 @@ describe("kvorum env [slow]", () => {
     assert.deepEqual(listStarts(), ["1", "4"]);
     assert.equal(command.output.match(/403/g)?.length, 1);
     assert.match(command.output, /current again/);
+    assert.ok(command.output.includes(`Write a valid token to ${tokenFile}`), command.output);
   });
 
   it("starts without an agent only from its private cache file", async () => {

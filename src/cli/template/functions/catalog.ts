@@ -43,7 +43,12 @@ export function createCatalogFunctions(rendering: Rendering): FunctionTable {
       const { name: givenName, dc } = parseQuery("node", args);
       const name = givenName || rendering.read(LOCAL_NODE_QUERY, String);
       if (name === undefined) return undefined;
-      const query = createCatalogQuery(`the node "${name}"`, `/v1/catalog/node/${name}`, { dc });
+      const query = createCatalogQuery(
+        `the node "${name}"`,
+        `/v1/catalog/node/${name}`,
+        { dc },
+        { node: name },
+      );
       return rendering.read(query, decodeNodeDetail);
     },
     datacenters: (omitsFailing) =>

@@ -32,7 +32,9 @@ export class TemplateInputs implements AsyncDisposable {
     execute: (rendering: Rendering) => void,
   ): Obstacle | undefined {
     for (const source of this.#keySources.values()) source.advance();
-    const rendering = new Rendering(this.#watches, this.#keySources);
+    const rendering = new Rendering(this.#watches, this.#keySources, (error) =>
+      this.#context.client.describeError(error),
+    );
     execute(rendering);
     const obstacle = this.#hideValues(rendering, templates);
     // The old watches stay, because a change to one of them can reduce the number of inputs.

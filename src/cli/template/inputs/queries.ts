@@ -2,6 +2,7 @@
 import {
   buildKvUrlPath,
   Client,
+  createDenialError,
   type Query as QueryParameters,
   runBlockingQuery,
 } from "../../../api/client/index.ts";
@@ -9,6 +10,7 @@ import { MAX_TEMPLATE_LENGTH } from "../../../lib/template/budget.ts";
 import { fromTemplateBytes } from "../../../lib/template/bytes.ts";
 import { ignoreOperationalError, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, asStrings, type JsonValue } from "../../../lib/util/json.ts";
+import type { AdvisingClient } from "../../advising-client.ts";
 import { readFileUpTo } from "../../input.ts";
 
 const READ_TIMEOUT_MS = 30_000;
@@ -19,7 +21,7 @@ const DATACENTERS_POLL_MS = 15_000;
 const FILE_POLL_MS = 2_000;
 
 export interface QueryContext {
-  readonly client: Client;
+  readonly client: AdvisingClient;
   /** Whether a list may lack the rows that ACLs hide, as long as it has others. */
   readonly allowsIncomplete: boolean;
   readonly signal: AbortSignal;
@@ -57,8 +59,9 @@ export function createCatalogQuery(
   subject: string,
   path: string,
   parameters: QueryParameters,
-  listed?: { readonly service: string } | { readonly prefix: string },
+  scope?: { readonly service: string } | { readonly prefix: string } | { readonly node: string },
 ): Query {
+  const [node, listed] = scope && "node" in scope ? [scope.node] : [undefined, scope];
   const endpoint = {
     path,
     query: { ...parameters, wait: BLOCKING_WAIT },
@@ -77,7 +80,9 @@ export function createCatalogQuery(
       // rules instead. Otherwise it helps that a datacenter always has a node and a service.
       const mayBeEmpty = listed !== undefined || (value === null && hasToken(client));
       if (mayBeHidden && (isFiltered || !mayBeEmpty))
-        throw new KvorumError("permission-denied", "Permission denied: ACLs hide all results");
+        throw node === undefined
+          ? new KvorumError("permission-denied", "Permission denied: ACLs hide all results")
+          : createDenialError(`node "${node}": read`);
       if (isFiltered && !allowsIncomplete)
         throw new KvorumError(
           "permission-denied",

@@ -32,13 +32,16 @@ export class Rendering {
   readonly keyUsages = new Map<string, KeyUsage>();
   readonly #watches: ReadonlyMap<string, QueryWatch>;
   readonly #keySources: ReadonlyMap<string, KeySource>;
+  readonly #describeError: (error: Error) => string;
 
   constructor(
     watches: ReadonlyMap<string, QueryWatch> = new Map(),
     keySources: ReadonlyMap<string, KeySource> = new Map(),
+    describeError = (error: Error): string => error.message,
   ) {
     this.#watches = watches;
     this.#keySources = keySources;
+    this.#describeError = describeError;
   }
 
   /** Returns the last result of a query, or `undefined` if it has none. */
@@ -81,7 +84,7 @@ export class Rendering {
     if (error !== undefined)
       this.obstacle ??= {
         kind: isTransient(error) ? "waiting" : "failed",
-        message: `Failed to read ${subject}: ${error.message}`,
+        message: `Failed to read ${subject}: ${this.#describeError(error)}`,
       };
     if (!hasValue) this.obstacle ??= { kind: "loading" };
   }

@@ -1,5 +1,14 @@
 import assert from "node:assert/strict";
-import { chmodSync, existsSync, lstatSync, readdirSync, statSync, symlinkSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  promises,
+  readdirSync,
+  statSync,
+  symlinkSync,
+} from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { describe, it } from "node:test";
 import { until } from "../../../support/until.ts";
 import { useAclAgent } from "../../api/consul/acl-agent.ts";
@@ -177,7 +186,9 @@ describe("the files and commands of kvorum template [slow]", () => {
 
   const misuses: readonly (readonly [args: readonly string[], message: RegExp])[] = [
     [["-vault-addr=a"], /not defined: -vault-addr/],
-    [["-config=a.hcl"], /not defined: -config/],
+    [["-config=a.hcl"], /not defined: -config.*reads no configuration file/s],
+    [["-retry=1s"], /Omit -retry/],
+    [["-log-level=debug"], /Omit -log-level/],
     [["-stale"], /not defined: -stale/],
     [["-template=a"], /needs IN:OUT/],
     [["-template=a:b", "-template=c:./b"], /another template's file/],
@@ -194,6 +205,22 @@ describe("the files and commands of kvorum template [slow]", () => {
     it(`refuses ${args.join(" ")}`, async (t) => {
       await new TemplateSite(t, "a").assertRefused(message, ...args);
     });
+
+  it("says to mount the directory if a file is a mount point", async (t) => {
+    const site = new TemplateSite(t, "a");
+    const { rename } = promises;
+    // A real mount needs privileges.
+    const mocked = t.mock.method(promises, "rename", async (from: string, to: string) => {
+      if (to === site.path("out")) throw Object.assign(new Error("busy"), { code: "EBUSY" });
+      await rename(from, to);
+    });
+    syncBuiltinESMExports();
+    t.after(() => {
+      mocked.mock.restore();
+      syncBuiltinESMExports();
+    });
+    await site.assertRefused(/out is a mount point. Mount its directory/);
+  });
 
   it("refuses to replace anything but a regular file", async (t) => {
     const site = new TemplateSite(t, "a");

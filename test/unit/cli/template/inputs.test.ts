@@ -121,6 +121,15 @@ describe("the inputs of kvorum template [slow]", () => {
       assert.doesNotMatch((await site.render("-allow-incomplete")) ?? "", /acl\/b|second|hidden/);
     });
 
+  it("names the permission that node lacks", async (t) => {
+    await fillAclData();
+    const site = new TemplateSite(t, "{{ with node }}{{ end }}");
+    site.env["KVORUM_HTTP_TOKEN"] = await createToken('key "other" { policy = "read" }');
+    await site.assertRefused(/Missing permission: agent ".*": read/);
+    site.write("in", READS.node);
+    await site.assertRefused(/Missing permission: node "first": read/);
+  });
+
   it("is not stopped by a denied name that only a placeholder has produced", async (t) => {
     await writeKeys({ "team/pointer": "team/a", "team/a/value": "1" });
     const site = new TemplateSite(t, '{{ key (print (key "team/pointer") "/value") }}');
@@ -156,7 +165,7 @@ describe("the inputs of kvorum template [slow]", () => {
     await json(`DELETE acl/token/${AccessorID}`);
     await writeKeys({ "rotate/a": "2" });
     await register("first", "rotate");
-    await site.waitForLog(/ACL not found/);
+    await site.waitForLog(/ACL not found.*Write a valid token to .*token/);
     assert.equal(site.read(), "1 0");
     site.write("token", await createToken(READ_ALL));
     await site.waitFor("2 1");

@@ -52,7 +52,6 @@ const PAGE_SECTIONS: Readonly<Record<string, PageSection>> = {
   streams: { formatSize: ({ manyKeys }) => ` --keys ${manyKeys}` },
   ingress: {},
   mixed: {},
-  "gossip-key": {},
   availability: {
     runsOnce: true,
     summary: AVAILABILITY_SUMMARY,

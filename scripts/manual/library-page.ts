@@ -9,24 +9,43 @@ const CLASSES = [
   ["client", "Client", "library/client.ts"],
   ["client.kv", "KvClient", "api/client/kv.ts"],
   ["client.history", "HistoryClient", "api/client/history.ts"],
+  ["client.workloads", "WorkloadApi", "library/apis/workloads.ts"],
+] as const;
+
+/** These classes only wrap Consul's routes, which the HTTP reference describes. */
+const WRAPPERS = [
   ["client.agent", "AgentApi", "library/apis/agent.ts"],
   ["client.catalog", "CatalogApi", "library/apis/catalog.ts"],
   ["client.health", "HealthApi", "library/apis/catalog.ts"],
   ["client.sessions", "SessionApi", "library/apis/sessions.ts"],
   ["client.events", "EventApi", "library/apis/events.ts"],
   ["client.status", "StatusApi", "library/apis/status.ts"],
-  ["client.workloads", "WorkloadApi", "library/apis/workloads.ts"],
 ] as const;
 
 export function libraryPage(): string {
   const sections = CLASSES.map(([expression, name, file]) => {
-    const methods = findClass(name, file).members.filter(ts.isMethodDeclaration);
-    const rows = methods
-      .filter((method) => ts.isIdentifier(method.name) && method.body !== undefined)
-      .map((method) => describeMethod(method, methods));
+    const rows = describeClass(name, file);
     return [`### ${expression}`, "", ...table(["Call", "Result", "Description"], rows)].join("\n");
   });
-  return `${sections.join("\n\n")}\n`;
+  const wrappers = WRAPPERS.map(([expression, name, file]) => {
+    const calls = describeClass(name, file).map(([call]) => call);
+    return [`\`${expression}\``, calls.join(", ")];
+  });
+  const wrapperSection = [
+    "### Catalog, sessions and events",
+    "",
+    "These calls wrap the routes of the [HTTP API](http-api.md).",
+    "",
+    ...table(["Object", "Calls"], wrappers),
+  ];
+  return `${[...sections, wrapperSection.join("\n")].join("\n\n")}\n`;
+}
+
+function describeClass(name: string, file: string): (readonly string[])[] {
+  const methods = findClass(name, file).members.filter(ts.isMethodDeclaration);
+  return methods
+    .filter((method) => ts.isIdentifier(method.name) && method.body !== undefined)
+    .map((method) => describeMethod(method, methods));
 }
 
 function findClass(name: string, file: string): ts.ClassDeclaration {

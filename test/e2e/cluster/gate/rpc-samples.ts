@@ -197,6 +197,8 @@ export function buildRpcSample(
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
     ...(method.includes("Replica") && { logIndex: 0, tables: [], hasMajority: true }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
+    ...(method === "Catalog.Maintain" && { enable: true, reason: "" }),
+    ...(method.startsWith("Answers") && { tracker: "", acknowledged: 0, floor: { index: 0 } }),
     ...(method === "History.Undo" && { change: "" }),
     ...(method === "Internal.Overview" && { service: "", workloads: true }),
     ...(method === "Changes.Read" && {

@@ -198,6 +198,7 @@ describe("acl apply [slow]", () => {
     await createToken({ Policies: [{ Name: "find" }], Roles: [{ Name: "shop" }] });
     const renamed = { "discover.hcl": READ_SHOP };
     const message = /delete role shop, because 1 token has it.*\n.*delete policy find, because/;
+    await assertRefused(message, renamed, "-dry-run -prune");
     await assertRefused(message, renamed, "-yes -prune");
     await succeed(renamed, "-yes -prune -force");
   });

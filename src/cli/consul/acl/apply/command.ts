@@ -27,7 +27,11 @@ export const aclApplyCommand: Command = {
   api: ACL_API_FLAGS,
   flags: [
     { name: "check", kind: "bool", help: "Like -dry-run, but exits with 2 if anything differs." },
-    { name: "dry-run", kind: "bool", help: "Prints the difference and changes nothing." },
+    {
+      name: "dry-run",
+      kind: "bool",
+      help: "Prints the difference and changes nothing. Fails if an apply would be refused.",
+    },
     {
       name: "force",
       kind: "bool",
@@ -61,7 +65,8 @@ export const aclApplyCommand: Command = {
       ...(flags.bool("force") ? [] : await describeUsedObjects(client, plan)),
     ];
     for (const refusal of refusals) terminal.error(escapeToSingleLine(refusal));
-    if (isReadOnlyRun(flags)) return flags.bool("check") ? EXIT_DIFFERENT : 0;
+    if (flags.bool("check")) return EXIT_DIFFERENT;
+    if (isReadOnlyRun(flags)) return refusals.length > 0 ? 1 : 0;
     if (!caller.canWrite)
       return failCommand(terminal, "Nothing was applied: the token lacks acl:write");
     if (refusals.length > 0) return failCommand(terminal, "Nothing was applied");

@@ -51,8 +51,10 @@ export interface KeyEvent {
 type Attribution = Pick<KeyEvent, "index" | "timeMs" | "writer" | "writerName" | "message">;
 
 export interface KeyVersion extends KeyEvent {
-  /** The key after the event, unless it did not exist or the server hides recent values. */
+  /** The key after the event, unless it did not exist or its value is hidden. */
   readonly entry?: KvEntry | undefined;
+  /** Whether the key existed after the event, with a value that the caller may not see. */
+  readonly isValueHidden?: boolean;
   /** The number of requested keys that a `delete-tree` deleted. */
   readonly count?: number;
   /** The name of the service whose task made the write. */

@@ -115,8 +115,10 @@ export interface KeyVersion {
     | "purge"
     | "purge-tree";
   readonly key: string;
-  /** The value after the change. */
+  /** The value after the change, unless the key did not exist or its value is hidden. */
   readonly value: Buffer | undefined;
+  /** Whether the key had a value that the token may not see. */
+  readonly isValueHidden?: boolean;
   /** The number of requested keys that a `delete-tree` deleted. */
   readonly count: number | undefined;
   /** The ID of the bulk write that this change is a part of. */
@@ -549,13 +551,14 @@ function decodeAttribution({ Index, Time, Writer, WriterName, Message }: JsonObj
 }
 
 function decodeVersion(row: JsonObject): KeyVersion {
-  const { Action, Key, Value, Count, Change, Service } = row;
+  const { Action, Key, Value, ValueHidden, Count, Change, Service } = row;
   return {
     ...decodeAttribution(row),
     ...(typeof Service === "string" && { service: Service }),
     action: asString(Action) as KeyVersion["action"],
     key: asString(Key),
     value: typeof Value === "string" ? Buffer.from(Value, "base64") : undefined,
+    ...(ValueHidden === true && { isValueHidden: true }),
     count: typeof Count === "number" ? Count : undefined,
     ...(typeof Change === "string" && { changeId: Change }),
   };

@@ -30,7 +30,7 @@ export function formatVersionTable(
     .join("\n");
 }
 
-function describeValue({ value, count, changes }: ComparedVersion): string {
+function describeValue({ value, isValueHidden, count, changes }: ComparedVersion): string {
   const [first] = changes;
   if (first !== undefined) {
     const isLong = first.path.length > MAX_PREVIEW_LENGTH;
@@ -39,6 +39,7 @@ function describeValue({ value, count, changes }: ComparedVersion): string {
     return changes.length === 1 ? text : `${text} (and ${changes.length - 1} more)`;
   }
   if (value !== undefined) return previewValue(value);
+  if (isValueHidden) return "(hidden)";
   return count === undefined ? "" : `(${formatKeyCount(count)})`;
 }
 
@@ -56,6 +57,7 @@ export function toVersionJson(version: ComparedVersion): JsonValue {
     ...(service !== undefined && { Service: service }),
     Key: key,
     ...(value && { Value: value.toString("base64") }),
+    ...(version.isValueHidden && { ValueHidden: true }),
     ...(count !== undefined && { Count: count }),
     ...(changes.length > 0 && { Changes: changeRows }),
   };

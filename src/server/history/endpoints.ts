@@ -323,13 +323,14 @@ export class PastKeys {
       const isStart = this.#isStart(record);
       const shownKey = isStart ? this.#options.key : key;
       const isSelected = this.#isSelected(shownKey, action === "purge-tree" && !isStart);
-      const stored = isSelected && this.#showsValues ? this.#keys.get(shownKey) : undefined;
-      const entry = stored && this.#mayShow(shownKey, stored) ? stored : undefined;
+      const entry = isSelected ? this.#keys.get(shownKey) : undefined;
+      const isValueHidden = entry && !(this.#showsValues && this.#mayShow(shownKey, entry));
       const count = isStart ? 0 : yield* this.#undo(record);
       // Only a caller that may read an affected key learns the writer's name and the reason.
       const isAttributed = action === "delete-tree" ? count > 0 : isSelected;
       const attributed = isAttributed ? { ...event, ...this.#attribute(record) } : event;
       if (action === "delete-tree") addTreeDeletion(versions, attributed, count);
+      else if (isValueHidden) versions.push({ ...attributed, isValueHidden });
       else if (isSelected || isStart) versions.push({ ...attributed, entry });
       if (isStart || versions.length > limit) break;
     }

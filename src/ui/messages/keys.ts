@@ -157,10 +157,15 @@ export const KV_MESSAGES = {
     ru: "Показаны изменения после индекса {index}.",
     zh: "以上是索引 {index} 之后的更改。",
   },
+  pastValueIsHidden: {
+    en: "The difference is hidden. A replaced value needs write access to the key, and servers that keep values in their journal.",
+    ru: "Различия скрыты. Прежнее значение видно, только если есть право записи в ключ и серверы хранят значения в журнале.",
+    zh: "差异已隐藏。查看被替换的值需要该键的写权限，且服务器须在日志中保留值。",
+  },
   bringBack: {
-    en: "Restore the earlier value",
-    ru: "Вернуть прежнее значение",
-    zh: "恢复之前的值",
+    en: "Restore the value from before this change",
+    ru: "Вернуть значение, которое было до этого изменения",
+    zh: "恢复此次更改之前的值",
   },
   keyConflict: {
     en: "This key was changed by someone else, so nothing was saved. The difference is now against their value.",

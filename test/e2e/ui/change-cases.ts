@@ -170,7 +170,7 @@ export const CHANGE_CASES: Readonly<Record<ChangeKind, Case>> = {
   async "key-restore"(context) {
     await openKey(context, "old", "new");
     await context.page.locator("details.version summary").first().click();
-    const button = findButton(context.page, "Restore the earlier value");
+    const button = findButton(context.page, "Restore the value from before this change");
     return { button, hasHappenedOnce: () => hasValues(context, "old", "new", "old") };
   },
   async "key-delete"(context) {

@@ -141,7 +141,9 @@ describe("the web UI", { timeout: 600_000 }, () => {
     const firstChange = at.locator("details.version").filter({ hasText: "− 10" });
     await at.locator("details.version").nth(3).waitFor();
     await firstChange.locator("summary").click();
-    await firstChange.getByRole("button", { name: "Restore the earlier value" }).click();
+    await firstChange
+      .getByRole("button", { name: "Restore the value from before this change" })
+      .click();
     await until("the first value is back", async () => (await value("config/limit")) === "10");
   });
 
@@ -158,7 +160,9 @@ describe("the web UI", { timeout: 600_000 }, () => {
     });
     await at.getByRole("link", { name: "timeout" }).click();
     const change = at.locator("details.version").filter({ hasText: "− 10" });
-    const restore = change.getByRole("button", { name: "Restore the earlier value" });
+    const restore = change.getByRole("button", {
+      name: "Restore the value from before this change",
+    });
     await change.locator("summary").click();
     await restore.click();
     await until("the first value is back", async () => (await value("timeout")) === "10");

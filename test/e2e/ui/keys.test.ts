@@ -97,7 +97,7 @@ describe("keys and folders in the web UI", { timeout: 600_000 }, () => {
     await click(page, "Show more");
     const change = page.locator("details.version").filter({ hasText: "− first" });
     await change.locator("summary").click();
-    await click(change, "Restore the earlier value");
+    await click(change, "Restore the value from before this change");
     await page.getByText("1h0m0s after the last write").waitFor();
     await waitForValue("temporary", "first");
   });

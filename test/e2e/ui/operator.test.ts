@@ -71,7 +71,7 @@ describe("an operator in the web UI", { timeout: 600_000 }, () => {
       .waitFor();
     await assertAccessible(page);
     await mistake.getByLabel("Message").fill("Пул не может быть пустым");
-    await click(mistake, "Restore the earlier value");
+    await click(mistake, "Restore the value from before this change");
     await page
       .locator("summary")
       .filter({ hasText: /on call Пул не может быть пустым/ })

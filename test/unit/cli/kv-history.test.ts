@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { type Agent, type Client, loadConfig, startAgent } from "../../../src/index.ts";
-import { asJsonObject } from "../../../src/lib/util/json.ts";
+import { asJsonObject, asJsonObjects } from "../../../src/lib/util/json.ts";
 import { until } from "../../support/until.ts";
 import { kvorum, type Outcome, ScriptedAgent } from "./support.ts";
 
@@ -209,6 +209,24 @@ describe("history and undo [slow]", () => {
     assert.match((await run("kv history blocked")).err, /Endpoint is blocked/);
     const body = JSON.stringify([{ Action: "create", Key: "outside", ExpectedIndex: 0 }]);
     await assert.rejects(client.ask("PUT", "/v1/kv-history/restore/t/", { body }), { status: 400 });
+  });
+
+  it("marks the replaced values that a reader may not see, unlike a deletion", async () => {
+    const [, secret] = await createToken("viewed", 'key "viewed" { policy = "read" }');
+    await put("viewed", "old");
+    await client.kv.delete("viewed");
+    await put("viewed", "new");
+    const rows = asJsonObjects(JSON.parse(await print("kv history -format=json viewed", secret)));
+    assert.deepEqual(
+      rows.map(({ Action, Value, ValueHidden }) => [Action, Value, ValueHidden]),
+      [
+        ["set", btoa("new"), undefined],
+        ["delete", undefined, undefined],
+        ["set", undefined, true],
+        ["start", undefined, undefined],
+      ],
+    );
+    assert.match(await print("kv history viewed", secret), / set .* viewed +\(hidden\) /);
   });
 
   it("purges a value from history and from the journal", async () => {

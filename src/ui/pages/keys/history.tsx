@@ -15,6 +15,7 @@ interface Version extends WriteStamp {
   readonly Service?: string;
   readonly Action: keyof typeof ACTION_TEXTS;
   readonly Value?: string;
+  readonly ValueHidden?: boolean;
   readonly Flags?: string;
   readonly ExpiresAfterMs?: number;
 }
@@ -79,7 +80,11 @@ export function KeyHistory({ name, current }: KeyHistoryProps) {
               </a>
             </p>
           )}
-          <ValueDiff before={before.Value} after={after.Value} />
+          {before.ValueHidden || after.ValueHidden ? (
+            <p class="empty">{t("pastValueIsHidden")}</p>
+          ) : (
+            <ValueDiff before={before.Value} after={after.Value} />
+          )}
           {before.Value === undefined ? null : (
             <IfWritable rule={["key", name]}>
               <RestoreForm onSubmit={(message) => restore(before, message)} />
@@ -118,8 +123,8 @@ function RestoreForm({ onSubmit }: { readonly onSubmit: (message: string) => Pro
 }
 
 function describeChange(before: Version, after: Version) {
-  const { Index, Action, Value, Service } = after;
-  const isNew = Action === "set" && before.Value === undefined && Value !== undefined;
+  const { Index, Action, Service } = after;
+  const isNew = Action === "set" && before.Value === undefined && !before.ValueHidden;
   return describeWrite(
     after,
     t("atIndex", { index: String(Index) }),

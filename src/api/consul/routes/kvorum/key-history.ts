@@ -80,7 +80,7 @@ export const keyHistoryRoutes: readonly Route[] = [
     description: "List the changes of a key or prefix, newest first",
     parameters: [...SELECTION, queryParam("limit", "integer", "Maximum number of rows")],
     responses: {
-      200: "Rows with Index, Time, Writer, Action, Key, and Value and Flags or Count. WriterName, Message and ExpiresAfterMs are present if set. The rows of a bulk write have its ID as Change, and those of a task name its Service. A complete list ends with the Action `start`, or with a `purge` or `purge-tree` of all selected keys",
+      200: "Rows with Index, Time, Writer, Action, Key, and Value and Flags, ValueHidden or Count. WriterName, Message and ExpiresAfterMs are present if set. The rows of a bulk write have its ID as Change, and those of a task name its Service. A complete list ends with the Action `start`, or with a `purge` or `purge-tree` of all selected keys",
     },
     async handle(call, context) {
       const request = { ...parseSelection(call), limit: parseLimitParam(call) };
@@ -456,6 +456,7 @@ function writeVersion(version: KeyVersion): string {
     Action: action,
     Key: byteStringToUtf8(key),
     ...(entry && { Value: byteStringToBase64(entry.value), Flags: entry.flags }),
+    ...(version.isValueHidden && { ValueHidden: true }),
     ...(entry?.expiresAfterMs !== undefined && { ExpiresAfterMs: entry.expiresAfterMs }),
     ...(count !== undefined && { Count: count }),
     ...(changeId !== undefined && { Change: changeId }),

@@ -296,6 +296,22 @@ describe("acl apply [slow]", () => {
     }
   });
 
+  it("creates no role after one of many concurrent policies has failed", async (t) => {
+    const names = Array.from({ length: 40 }, (_, at) => `p${at}`);
+    const files = {
+      ...Object.fromEntries(names.map((name) => [`${name}.hcl`, READ_SHOP])),
+      "r.yaml": `roles: { r: { policies: [${names.join(", ")}] } }`,
+    };
+    const { code, err } = await apply(files, "-yes", ROOT, await startProxy(t, 3));
+    assert.equal(code, 1);
+    const [policies, roles] = await listAll();
+    // The two built-in policies and the one whose response was lost are not counted.
+    assert.match(err, new RegExp(`stopped after ${policies.length - 3} of 41 changes`));
+    assert.deepEqual(roles, []);
+    await succeed(files);
+    await succeed(files, "-check");
+  });
+
   it("overwrites and deletes nothing that has changed since it was read", async (t) => {
     const { ID } = await json("PUT acl/policy", { Name: "a" });
     for (const [at, files] of [{ "a.hcl": MANAGE }, { "r.yaml": "roles: { r: {} }" }].entries()) {

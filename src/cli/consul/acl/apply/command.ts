@@ -1,19 +1,20 @@
-import { type Client, StatusError } from "../../../../api/client/index.ts";
+import type { Client } from "../../../../api/client/index.ts";
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
-import { asJsonObjects, writeJson } from "../../../../lib/util/json.ts";
+import { asJsonObjects } from "../../../../lib/util/json.ts";
 import type { Command, Terminal } from "../../../command.ts";
-import { failCommand, reportCommandError, runWithClient } from "../../../command-helpers.ts";
+import { failCommand, runWithClient } from "../../../command-helpers.ts";
 import { escapeToSingleLine } from "../../../escape.ts";
 import { printDifference } from "../../../keys/difference.ts";
 import { confirmPlan, EXIT_DIFFERENT, isReadOnlyRun } from "../../../plan.ts";
 import { LITERAL_NAMES_FLAG } from "../policy.ts";
 import { ACL_API_FLAGS } from "../resources.ts";
-import { type AclDefinition, formatDefinition, getLabel, toRequestBody } from "./definitions.ts";
+import { type AclDefinition, formatDefinition, getLabel } from "./definitions.ts";
 import { orderChanges, readCaller } from "./lock-out.ts";
 import { type AclChange, type AclPlan, planAclChanges } from "./plan.ts";
 import { readAclFiles } from "./read-files.ts";
 import { readStoredObjects } from "./read-stored.ts";
 import { validateAclFiles } from "./validate.ts";
+import { writeChanges } from "./write-changes.ts";
 
 const QUESTION = { command: "apply", question: "Apply these changes?", done: "Applied" };
 const MAX_LISTED_LABELS = 10;
@@ -136,40 +137,4 @@ async function describeUsedObjects(
     );
   }
   return lines;
-}
-
-async function writeChanges(
-  client: Client,
-  changes: readonly AclChange[],
-  terminal: Terminal,
-): Promise<number> {
-  for (const [count, change] of changes.entries()) {
-    try {
-      await writeChange(client, change);
-    } catch (error) {
-      const label = escapeToSingleLine(getLabel(change.definition));
-      const progress = `The apply stopped after ${count} of ${changes.length} changes. Run it again to finish`;
-      reportCommandError(
-        error,
-        `Error! ${progress}. Failed to ${change.action} ${label}`,
-        terminal,
-      );
-      return error instanceof StatusError && error.status === 409 ? EXIT_DIFFERENT : 1;
-    }
-  }
-  terminal.print(
-    `Success! Applied ${changes.length} ${changes.length === 1 ? "change" : "changes"}`,
-  );
-  return 0;
-}
-
-/** Writes one object, unless another client has changed it since it was read. */
-async function writeChange(
-  client: Client,
-  { action, definition, stored }: AclChange,
-): Promise<void> {
-  const path = `/v1/acl/${definition.kind}${stored ? `/${encodeURIComponent(stored.id)}` : ""}`;
-  const query = stored ? { cas: stored.modifyIndex } : {};
-  if (action === "delete") await client.ask("DELETE", path, { query });
-  else await client.ask("PUT", path, { query, body: writeJson(toRequestBody(definition)) });
 }

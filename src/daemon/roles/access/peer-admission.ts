@@ -124,24 +124,33 @@ export class PeerAdmission implements RpcAdmission {
     if (refusal !== undefined || !isIncoming || !this.#requiresKey) return refusal;
     const hasCertificate = certificate !== undefined && certificate.verifyError === undefined;
     if (hasCertificate || this.#keys.has(pool, certificate?.keyId)) return undefined;
-    return this.#isMemberWithoutProof(request, pool, ip) ? undefined : KEY_REQUIRED;
+    return this.#findKeyRefusal(request, pool, ip);
   }
 
   /**
-   * Reports whether a connection comes from a live member that cannot prove the key here, although
-   * it has done so in gossip. Such a member runs 0.8.0, or it is a client with `verify_outgoing`
-   * and no certificate of its own, because a handshake cannot both use a key and show a certificate.
+   * Refuses a peer without a proof, unless it is a live member that cannot prove the key here,
+   * although it has done so in gossip. Such a member runs 0.8.0, or it is a client with
+   * `verify_outgoing` and no certificate of its own, because a handshake cannot both use a key and
+   * show a certificate.
    */
-  #isMemberWithoutProof(request: AdmissionRequest, pool: PoolKind, ip: string): boolean {
+  #findKeyRefusal(request: AdmissionRequest, pool: PoolKind, ip: string): string | undefined {
     const { hello, certificate } = request;
+    const isClient = hello.purpose === "client";
     const isVerifyingClient =
-      hello.purpose === "client" && certificate !== undefined && certificate.keyId === undefined;
-    return this.#listLiveMembers(pool).some(
+      isClient && certificate !== undefined && certificate.keyId === undefined;
+    const members = this.#listLiveMembers(pool).filter(
       (member) =>
-        member.tags.get("id") === hello.id &&
-        (member.ip === ip || (isLoopbackIp(member.ip) && isLoopbackIp(ip))) &&
-        (isVerifyingClient || lacksKeySupport(member)),
+        member.tags.get("id") === hello.id && (isVerifyingClient || lacksKeySupport(member)),
     );
+    const isSource = (member: PoolMember): boolean =>
+      member.ip === ip || (isLoopbackIp(member.ip) && isLoopbackIp(ip));
+    if (members.some(isSource)) return undefined;
+    const outdated = members.find(lacksKeySupport);
+    if (outdated === undefined) return KEY_REQUIRED;
+    // A client with a secondary or translated address would lose its last server in the upgrade.
+    const { subnets } = this.#namedNetworks[pool] ?? this.#defaultNetworks;
+    if (isClient && matchesAnySubnet(subnets, ip)) return undefined;
+    return `${KEY_REQUIRED}. An agent of 0.8.0 cannot prove it, and this one connects from ${ip} instead of its advertised address ${outdated.ip}. Upgrade it`;
   }
 
   #listLiveMembers(pool: PoolKind): readonly PoolMember[] {

@@ -199,6 +199,28 @@ describe("the gossip key on the RPC port", () => {
       else await assert.rejects(caller.ask(server.rpc), /gossip key is required/);
     });
 
+  for (const [who, isAccepted, source, changes] of [
+    ["a client of 0.8.0 at another private address", true, "10.0.0.4", {}],
+    ["a client of 0.8.0 at a public address", false, "192.0.2.1", {}],
+    ["a client of 0.8.0 outside the named networks", false, "10.0.0.4", { named: ["10.9.0.0/16"] }],
+    ["a server of 0.8.0 at another private address", false, "10.0.0.4", { purpose: "cluster" }],
+    ["a current client at another private address", false, "10.0.0.4", { tags: [[PSK_TAG, "1"]] }],
+    ["an unknown client at a private address", false, "10.0.0.4", { id: testNodeId(7) }],
+  ] as const)
+    it(`${isAccepted ? "accepts" : "refuses"} a plain connection from ${who}`, () => {
+      const defaults = { named: [], purpose: "client", tags: [], id: testNodeId(1) };
+      const { named, purpose, tags, id } = { ...defaults, ...changes };
+      const gossip = naming([...named]);
+      const admission = createAdmission({ bind: "10.0.0.1", keys: [KEY], gossip });
+      const allTags = new Map<string, string>([["id", testNodeId(1)], ...tags]);
+      const member = { ip: "10.0.0.14", status: "alive", tags: allTags } as unknown as PoolMember;
+      admission.attachPools({ lan: { members: () => [member] }, wan: undefined });
+      const request = { hello: { id, purpose }, purpose, isIncoming: true, remote: `${source}:1` };
+      const refusal = admission.findRefusal(request as never);
+      if (isAccepted) assert.equal(refusal, undefined);
+      else assert.match(refusal ?? "", /gossip key is required/);
+    });
+
   it("dials a server without the key only while it is a live member of 0.8.0", async () => {
     await using scope = new Scope();
     const [caller, old] = [await start(scope, 1, { keys: [KEY] }), await start(scope, 2, {})];

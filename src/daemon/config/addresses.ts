@@ -33,8 +33,9 @@ export interface AgentAddresses {
 /** The file in the data directory that holds the advertise address of the previous run. */
 export const LAST_ADVERTISE_ADDRESS_FILE = "advertise-addr";
 
-/** Host-local bridges of Docker, Podman and CNI. */
-const CONTAINER_BRIDGE = /^(docker\d+|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+|cni\d+)$/;
+/** Host-local bridges of Docker, Podman and CNI, and the host's links to overlay networks. */
+const CONTAINER_BRIDGE =
+  /^(docker\d+|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+|cni\d+|kvh\d+)$/;
 
 export interface HostNetworkInfo {
   readonly interfaces: NetworkInterfaceLister;

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { loadConfig, type NetInterface } from "../../../../src/daemon/config/index.ts";
+import { HOST_LINK_PREFIX } from "../../../../src/workloads/agent/network/overlay/names.ts";
 import { createMemoryFiles, ONE_INTERFACE } from "./support.ts";
 
 function device(name: string, address: string): NetInterface {
@@ -28,6 +29,7 @@ describe("detection of the advertise address", () => {
       "br-0123456789ab",
       "podman0",
       "cni-podman1",
+      `${HOST_LINK_PREFIX}4097`,
       "cni0",
     ]) {
       assert.equal(await detect([device(name, "172.17.0.1"), ...ONE_INTERFACE]), "10.1.2.3", name);

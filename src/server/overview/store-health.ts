@@ -228,7 +228,11 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
     context.rpc.outdatedServers.findAdvice(servers) === undefined &&
     !servers.some(({ id }) => context.rpc.hasOtherKey(id));
   const haveAllResponded = evidence.survey?.every(({ stats }) => stats !== undefined) === true;
-  const reconnect = mayBeLost && haveAllResponded ? [] : [explain("fix-no-leader")];
+  const isAlone = servers.length === 0 && context.members.servers().length <= 1;
+  const advice = isAlone
+    ? explain("fix-no-cluster", { command: "kvorum join ADDRESS" })
+    : explain("fix-no-leader");
+  const reconnect = mayBeLost && haveAllResponded ? [] : [advice];
   const { rpc } = context;
   const voters = servers.filter(({ suffrage }) => suffrage === "voter");
   const unseen = voters.filter(

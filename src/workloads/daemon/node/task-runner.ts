@@ -133,6 +133,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
   const recovery = createRecoveryHooks({ nodeId, backend, clock, logger, onStart }, transfers);
   let markDescribed = (): void => undefined;
   const described = new Promise<void>((resolve) => (markDescribed = resolve));
+  const checkAdmission = watchAdmission(scope, options);
   const runner: TaskRunner = startTaskRunner(scope, {
     nodeId,
     node,
@@ -145,6 +146,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
           await registrations.keepOnly(getRunningTaskIds(response.value.tasks));
           reconciled = true;
         }
+        await checkAdmission(response.value.tasks);
         // A removed node receives no more routing updates, so discard its routes before they become
         // stale.
         if (response.value.node === undefined) traffic.forget();
@@ -189,26 +191,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     isVolumeHidden: (name) =>
       isDeliveryVolume(name) || transfers?.runner.isPendingCopy(name) === true,
     missingCapabilities: () => listMissingCapabilities(options),
-    sharedNetworks: overlay && {
-      nameServers,
-      namespace: overlay.namespace,
-      getDriverSettings: (network) => overlay.getEngineSettings(network),
-      adopt: (listed) => overlay.adopt(listed),
-      expect: (networkId, address, isConfined) => overlay.expect(networkId, address, isConfined),
-      confine: (overlays, gateway) => overlay.confine(overlays, gateway),
-      admitPod: (task) => overlay.admitPod(task),
-      keepAddresses: (networkId, addresses) => overlay.keepAddresses(networkId, addresses),
-      nameAttached: async (networkId, address, names) =>
-        backend.call("Swarm.NameAttached", {
-          nodeId,
-          networkId,
-          address,
-          names,
-          options: LOCAL_WRITE,
-        }),
-      onLeave: (listener) => overlay.onLeave(listener),
-      onAttachable: (listener) => overlay.onAttachable(listener),
-    },
+    sharedNetworks: buildSharedNetworks(options, nameServers),
     directory,
     protectsIdleVolumes: config.engine.protectsIdleVolumes,
     processes: config.engine.processes ? environment : undefined,
@@ -239,6 +222,52 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       await platform.files.remove(directory);
     },
   };
+}
+
+type SharedNetworks = NonNullable<Parameters<typeof startTaskRunner>[1]["sharedNetworks"]>;
+
+function buildSharedNetworks(
+  { agent: { ownBackend: backend }, nodeId, overlay }: RunTasksOptions,
+  nameServers: SharedNetworks["nameServers"],
+): SharedNetworks | undefined {
+  if (overlay === undefined) return undefined;
+  return {
+    nameServers,
+    namespace: overlay.namespace,
+    getDriverSettings: (network) => overlay.getEngineSettings(network),
+    adopt: (listed) => overlay.adopt(listed),
+    expect: (networkId, address, isConfined) => overlay.expect(networkId, address, isConfined),
+    confine: (overlays, gateway) => overlay.confine(overlays, gateway),
+    admitPod: (task) => overlay.admitPod(task),
+    keepAddresses: (networkId, addresses) => overlay.keepAddresses(networkId, addresses),
+    nameAttached: async (networkId, address, names) =>
+      backend.call("Swarm.NameAttached", {
+        nodeId,
+        networkId,
+        address,
+        names,
+        options: LOCAL_WRITE,
+      }),
+    onLeave: (listener) => overlay.onLeave(listener),
+    onAttachable: (listener) => overlay.onAttachable(listener),
+  };
+}
+
+/**
+ * Returns a function that reports a failed job if tasks run on an agent that starts none. That
+ * refusal would otherwise show only after a crash of a task.
+ */
+function watchAdmission(
+  scope: Scope,
+  { agent, platform }: RunTasksOptions,
+): (tasks: readonly TaskRow[]) => Promise<void> {
+  const job = scope.use(platform.jobs.add({ name: "admission of tasks", graceMs: 0 }));
+  return (tasks) =>
+    job
+      .run(async () => {
+        if (getRunningTaskIds(tasks).size > 0) agent.checkMayRunWorkloads();
+      })
+      .catch(crashOnBug);
 }
 
 async function handOver(scope: Scope, options: RunTasksOptions, runner: TaskRunner): Promise<void> {

@@ -67,6 +67,15 @@ inNamespace("admits only peers that belong", { file: import.meta.url, tools: ["i
       assert.deepEqual(stranger.findPlaintext([server.token]), []);
     });
 
+    it("says how to join or form a cluster while it is alone", async (t) => {
+      const { add } = await createSite(t);
+      const server = add({ server: true }, FIRST);
+      await server.start();
+      const { out } = await server.try(["status"]);
+      assert.match(out, /bootstrap_expect.*kvorum join ADDRESS/s);
+      assert.doesNotMatch(out, /majority of the voters/);
+    });
+
     it("accepts a public address only once its network is named", async (t) => {
       const { add } = await createSite(t);
       const server = add(SOLE_SERVER, FIRST);
@@ -110,7 +119,10 @@ inNamespace("admits only peers that belong", { file: import.meta.url, tools: ["i
       delete server.settings["serf_lan_allowed_cidrs"];
       await startAndWrite(server);
       assert.match(await listTasks(server), /nap\.1\s.*m1\s+Running\s+Running/);
+      const isReported = async () => /admission of tasks/.test((await server.try(["status"])).out);
+      await until("status says that the task could not restart", isReported);
       await server.run(["service", "rm", "nap"]);
+      await until("that problem ends", async () => !(await isReported()));
     });
   });
 

@@ -147,6 +147,8 @@ export interface ServerStats {
     readonly roundTripMs: number;
     readonly lostPercent: number;
   }[];
+  /** Identifies the key of its backups. Empty for plain text, and absent if it saves none. */
+  readonly backupKeyFingerprint?: string | undefined;
   /** Whether `Internal.Warnings` has anything to return. */
   readonly hasWarnings?: boolean;
 }

@@ -226,6 +226,8 @@ export const COMPOSED_SENTENCES = {
   "fix-service-lost": "Start an instance. If the service is no longer needed, run: {command}",
   "fix-unchecked":
     "Nothing checks this node. It needs the metadata external-node=true, an HTTP or TCP check, and an agent with enable_external_checks whose token may write that check",
+  "fix-no-cluster":
+    "This server knows no other. The servers of a new cluster need bootstrap_expect, which is 1 for a single one. To join other servers, run: {command}",
   "fix-no-leader":
     "Start or reconnect servers until a majority of the voters can reach each other. Until then, the cluster accepts no writes and replaces no tasks. A server that has lost its data does not count",
   "fix-deleted-job":
@@ -564,6 +566,8 @@ export const RECOGNIZED_SENTENCES = {
     "Start all servers, and restart those that differ one at a time, which reloads their files. Then compare again: {command}",
   "backup-diverged":
     "The store lacks acknowledged writes that its backup has, as after a start from old disks. That backup is now in {text}. Build a snapshot from it if you need them, and then move it away",
+  "backup-keys-differ":
+    "The key that restores the backup depends on which server leads, because the storage key of {node} differs from that of {names}. Put the same key first in every server's data_key_file, and reload them",
   "backup-foreign":
     "Another cluster has saved backups of epoch {name} to {text}. Stop one of the clusters or change its backup.directory, and then run `kvorum backup init --directory`",
   "backup-lost":

@@ -123,6 +123,8 @@ export interface ServerSettings extends QuotaSettings {
   readonly rpcHoldTimeoutMs: number;
   /** Whether this server saves scheduled snapshots while it is the leader. */
   readonly schedulesBackups?: boolean;
+  /** Returns the fingerprint of the key that encrypts those snapshots, or "" if there is none. */
+  readonly getBackupKeyFingerprint?: () => string;
   /** The initial autopilot configuration of a new cluster. */
   readonly autopilot: Omit<AutopilotConfig, "createIndex" | "modifyIndex">;
   readonly failedAfterMs: number;

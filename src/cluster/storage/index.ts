@@ -7,7 +7,7 @@ export {
   encryptWithFileKey,
 } from "./encryption/backup-cipher.ts";
 export { DataEncryption } from "./encryption/data-encryption.ts";
-export { type MasterKey, readMasterKeys } from "./encryption/master-key.ts";
+export { getKeyFingerprint, type MasterKey, readMasterKeys } from "./encryption/master-key.ts";
 export { EPOCH_FILE, type EpochRecord, readEpochFile, writeEpochFile } from "./epoch-file.ts";
 export { FormatVersionFile } from "./format.ts";
 export { DAMAGED_SETS_RETAINED } from "./limits.ts";

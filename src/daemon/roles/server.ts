@@ -2,7 +2,7 @@ import { tmpdir } from "node:os";
 import type { PoolMember } from "../../cluster/gossip/index.ts";
 import { type RaftNode, startRaft } from "../../cluster/raft/index.ts";
 import { RpcTransport } from "../../cluster/rpc/index.ts";
-import { markForRefill, readEpochFile } from "../../cluster/storage/index.ts";
+import { getKeyFingerprint, markForRefill, readEpochFile } from "../../cluster/storage/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
@@ -274,6 +274,10 @@ function buildServer(
         replicationToken,
         issuedToken: options.issuedToken,
       }),
+      getBackupKeyFingerprint: () => {
+        const key = options.encryption?.masterKey;
+        return key === undefined ? "" : getKeyFingerprint(key);
+      },
       usesSwarmCertificates: identity !== undefined,
       checkMayRunWorkloads: () => admission.checkMayRunWorkloads(),
       logVersion,

@@ -77,6 +77,9 @@ export function getServerStats(context: ServerContext): ServerStats {
       return error === undefined ? [] : { id, error };
     }),
     poorLinks: listPoorLinks(context),
+    ...(settings.schedulesBackups && {
+      backupKeyFingerprint: settings.getBackupKeyFingerprint?.(),
+    }),
     hasWarnings: listKnownWarnings(context).length > 0,
     // A server that has lost its data must not pass for a new one, which could bootstrap a cluster.
     empty: status.lastLogIndex === 0 && context.raft.fault === undefined,

@@ -35,7 +35,8 @@ export async function listLeaderProblems(
 }
 
 function listBackupProblems(context: ServerContext): readonly ClusterProblem[] {
-  const [Reason = explainMissingSchedule(context), ...others] = context.backupFailures.values();
+  const [Reason = explainMissingSchedule(context) ?? explainDifferentKeys(context), ...others] =
+    context.backupFailures.values();
   if (Reason === undefined) return [];
   const subject = { Code: "backup-failing", Severity: "warning", Service: "", Node: "" } as const;
   return [{ ...subject, ...toProblemText(Reason), Count: others.length + 1 }];
@@ -48,6 +49,17 @@ function explainMissingSchedule({ settings, raft, state }: ServerContext): Expla
     if (description?.HasBackupRepository === true && status.state === "ready")
       return explain("backup-unscheduled", { node: settings.nodeName });
   return undefined;
+}
+
+/** Detects servers with different keys, of which none alone decrypts the backups of every leader. */
+function explainDifferentKeys({ settings, replication }: ServerContext): Explanation | undefined {
+  const own = settings.schedulesBackups ? settings.getBackupKeyFingerprint?.() : undefined;
+  const others = replication.peerStats.filter(
+    ({ backupKeyFingerprint: theirs = own }) => theirs !== own,
+  );
+  if (own === undefined || others.length === 0) return undefined;
+  const names = others.map(({ name }) => name).sort();
+  return explain("backup-keys-differ", { node: settings.nodeName, names: names.join(", ") });
 }
 
 type LeaderReport = Omit<StoreEvidence, "canReadNode"> & {

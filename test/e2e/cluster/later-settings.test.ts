@@ -187,4 +187,32 @@ describe("scheduled backups", () => {
     const metrics = await follower.api.request("GET", "/v1/agent/metrics?format=prometheus");
     assert.match(String(metrics.body), /backup_age_seconds\S* \d/);
   });
+
+  it("are a problem while one server has another encryption key", async (t) => {
+    const root = createDirectory(t);
+    const keyFile = join(root, "key");
+    const createKey = () => execFileSync(PROGRAM, ["keygen"], { encoding: "utf8" });
+    const oldKey = createKey();
+    writeFileSync(keyFile, oldKey);
+    const backup = { directory: markBackupDirectory(join(root, "backups")) };
+    await using cluster = await Cluster.form({
+      servers: 2,
+      config: { backup, data_key_file: keyFile },
+    });
+    const [leader, [follower = assert.fail()]] = [
+      await cluster.leader(),
+      await cluster.followers(),
+    ];
+    const isReported = () =>
+      spawnSync(PROGRAM, ["status", `-http-addr=${follower.address}:8500`], {
+        encoding: "utf8",
+      }).stdout.includes("The key that restores the backup");
+    assert.equal(isReported(), false);
+
+    writeFileSync(keyFile, createKey() + oldKey);
+    await follower.api.request("PUT", "/v1/agent/reload");
+    await until("status reports the keys", isReported, 60_000);
+    await leader.api.request("PUT", "/v1/agent/reload");
+    await until("the problem ends", () => !isReported(), 60_000);
+  });
 });

@@ -1,4 +1,4 @@
-import { createSecretKey, type KeyObject } from "node:crypto";
+import { createHmac, createSecretKey, type KeyObject } from "node:crypto";
 import type { FileSystem } from "../../../lib/platform/index.ts";
 import { decodeText } from "../../../lib/util/encoding/text-file.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
@@ -16,6 +16,11 @@ export function parseMasterKey(text: string): MasterKey | undefined {
   const base64 = text.startsWith(UNLOCK_PREFIX) ? text.slice(UNLOCK_PREFIX.length) : text;
   const bytes = /^[A-Za-z0-9+/]{43}=?$/.test(base64) ? Buffer.from(base64, "base64") : undefined;
   return bytes?.length === KEY_BYTES ? createSecretKey(bytes) : undefined;
+}
+
+/** Returns text that is equal for equal keys, and from which the key cannot be derived. */
+export function getKeyFingerprint(key: MasterKey): string {
+  return createHmac("sha256", key).update("kvorum key fingerprint").digest("base64");
 }
 
 /**

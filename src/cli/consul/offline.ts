@@ -1,4 +1,5 @@
 import { createRealPlatform, type RealPlatform } from "../../lib/platform/index.ts";
+import { isAccessDenied } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { Command, Terminal } from "../command.ts";
 import { reportCommandError } from "../command-helpers.ts";
@@ -15,7 +16,18 @@ export function runOffline(
       log: { level: "warn", write: (text) => terminal.error(text.trimEnd()) },
     });
     return await task(platform, flags, terminal).catch((error: unknown) =>
-      reportCommandError(error, errorPrefix, terminal),
+      reportOfflineError(error, errorPrefix, terminal),
     );
   };
+}
+
+/** Reports an error like `reportCommandError`, with the remedy for an agent's private files. */
+export function reportOfflineError(
+  error: unknown,
+  errorPrefix: string,
+  terminal: Terminal,
+): number {
+  const exitCode = reportCommandError(error, errorPrefix, terminal);
+  if (isAccessDenied(error)) terminal.error("Run the command with sudo, or as the agent's user");
+  return exitCode;
 }

@@ -6,11 +6,9 @@ import {
 } from "../../daemon/config/index.ts";
 import { previewStart } from "../../daemon/lifecycle/index.ts";
 import { createRealPlatform } from "../../lib/platform/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
-import { FileError } from "../../lib/util/file-error.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { Command } from "../command.ts";
-import { failCommand } from "../command-helpers.ts";
+import { reportOfflineError } from "./offline.ts";
 
 export const validateCommand: Command = {
   usage: "validate [options] FILE_OR_DIRECTORY...",
@@ -39,8 +37,7 @@ export const validateCommand: Command = {
       terminal.print("Configuration is valid!");
       return 0;
     } catch (error) {
-      if (!(error instanceof KvorumError || error instanceof FileError)) throw error;
-      return failCommand(terminal, `Config validation failed: ${error.message}`);
+      return reportOfflineError(error, "Config validation failed", terminal);
     }
   },
 };

@@ -1,7 +1,7 @@
 // Predicts an agent's next start for `kvorum validate`. It only reads, so the agent may be running.
 import { join } from "node:path";
 import { DataEncryption } from "../../cluster/storage/index.ts";
-import { getSystemErrorCode, KvorumError } from "../../lib/util/errors.ts";
+import { isAccessDenied, KvorumError } from "../../lib/util/errors.ts";
 import { LOG_VERSION } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { listRestrictions, runStartChecks, type StartOptions } from "../roles/index.ts";
@@ -79,9 +79,4 @@ function addReceivedState(config: RuntimeConfig, hasRun: boolean): RuntimeConfig
     dataDir: hasRun || consulDataDir === "" ? config.dataDir : consulDataDir,
     tls: { ...config.tls, autoEncrypt: config.tls.autoEncrypt || config.autoConfig.enabled },
   };
-}
-
-function isAccessDenied(error: unknown): boolean {
-  if (!(error instanceof Error)) return false;
-  return getSystemErrorCode(error) === "EACCES" || isAccessDenied(error.cause);
 }

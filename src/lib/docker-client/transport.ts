@@ -7,7 +7,7 @@ import type {
   HijackedConnection,
 } from "../platform/index.ts";
 import { collectBytes } from "../util/byte-collector.ts";
-import { KvorumError, wrapError } from "../util/errors.ts";
+import { isAccessDenied, KvorumError, wrapError } from "../util/errors.ts";
 import { type JsonObject, writeJson } from "../util/json.ts";
 import type { EngineAddress } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
@@ -103,11 +103,9 @@ export async function readResponseBody(message: EngineResponse): Promise<Buffer>
 }
 
 export function createUnreachableError(to: EngineAddress, error: unknown): KvorumError {
-  return wrapError(
-    "unavailable",
-    `Cannot reach the Docker Engine at ${to.socketPath ?? to.url}`,
-    error,
-  );
+  const remedy = isAccessDenied(error) ? " (this user must be in the group docker)" : "";
+  const context = `Cannot reach the Docker Engine at ${to.socketPath ?? to.url}${remedy}`;
+  return wrapError("unavailable", context, error);
 }
 
 function bodyHeaders(body: EngineRequest["body"]): Readonly<Record<string, string>> {

@@ -131,6 +131,12 @@ export function getSystemErrorCode(error: unknown): string {
   return typeof code === "string" ? code : "";
 }
 
+/** Reports whether the system has denied a permission, in this error or in one of its causes. */
+export function isAccessDenied(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  return getSystemErrorCode(error) === "EACCES" || isAccessDenied(error.cause);
+}
+
 /** Returns an error whose message is `context`, a colon and the message of its cause. */
 export function wrapError(code: ErrorCode, context: string, cause: unknown): KvorumError {
   return new KvorumError(code, `${context}: ${getErrorMessage(cause)}`, { cause });

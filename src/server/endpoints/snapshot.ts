@@ -267,7 +267,7 @@ export class SnapshotEndpoint {
 
   #describeUndo(path: string, replacesAcls: boolean): string {
     const command = `kvorum snapshot restore ${replacesAcls ? "-restore-acls " : ""}${path}`;
-    return `The replaced state is saved. To undo the restore, run on ${this.#context.settings.nodeName}: ${command}`;
+    return `The replaced state is saved in a private file, so you may need sudo -E. To undo the restore, run on ${this.#context.settings.nodeName}: ${command}`;
   }
 
   /**

@@ -50,3 +50,30 @@ describe("compose up, after a tag has moved", () => {
   ] as const)
     it(title, async () => assert.equal(await resolve(input), expected));
 });
+
+describe("compose up --pull always, without an engine that resolves the tag", () => {
+  async function pull(reference?: string) {
+    const call = {
+      flags: { string: () => "" },
+      terminal: { env: { DOCKER_HOST: "unix:///nonexistent/docker.sock" }, error: () => {} },
+    } as unknown as DockerCommandContext;
+    const file = JSON.stringify({ services: { db: { image: "db:15" } } });
+    const images = await resolveImages(call, await readCompose(file), {
+      resolve: "always",
+      requiresNewest: true,
+      build: "never",
+      sendsAuth: false,
+      deployed: new Map(reference ? [["shop_db", { tag: "db:15", reference }]] : []),
+    });
+    return images.get("db")?.reference;
+  }
+
+  it("fails instead of calling the deployed image up to date", async () => {
+    for (const reference of ["db:15", "db:15@old"])
+      await assert.rejects(pull(reference), /Cannot look for a newer db:15: .*omit --pull always/);
+  });
+
+  it("deploys a new service, whose nodes pull the tag", async () => {
+    assert.equal(await pull(), "db:15");
+  });
+});

@@ -29,6 +29,8 @@ export interface ImageResolutionOptions {
    * from the deployed tag, or was pulled since. With `policy`, `pull_policy` decides.
    */
   readonly resolve: "always" | "policy" | "changed" | "never";
+  /** Whether to fail, instead of keeping a deployed image whose tag cannot be resolved. */
+  readonly requiresNewest?: boolean;
   /** The keys of the services that the user named, if any. */
   readonly named?: readonly string[];
   readonly build: "always" | "missing" | "never";
@@ -110,6 +112,11 @@ class ImageResolver {
     if (typeof digest === "string") return this.#withAuth(`${image}@${digest}`);
     if (!current?.includes("@") && (await this.#canDeliver(translated)))
       return this.#withAuth(image);
+    if (current !== undefined && this.#options.requiresNewest)
+      throw new KvorumError(
+        digest.code,
+        `Cannot look for a newer ${image}: ${digest.message}. To keep the deployed image, omit --pull always`,
+      );
     const effect =
       current?.includes("@") || parseDeliveredImage(current ?? "") !== undefined
         ? "the deployed version remains"

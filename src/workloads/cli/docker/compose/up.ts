@@ -246,6 +246,7 @@ export async function planDeployment(
   const resolved = await resolveImages(call, workload, {
     supportsDeliveries: true,
     resolve,
+    requiresNewest: resolve === "always",
     named: args,
     build: flags.bool("build") ? "always" : flags.bool("no-build") ? "never" : "missing",
     sendsAuth: flags.bool("with-registry-auth", true),

@@ -134,8 +134,8 @@ export function listFieldVersions(
 export function createUpgradeRequiredError(feature: string): KvorumError {
   return new KvorumError(
     "unavailable",
-    `Cannot use ${feature}: a server of this cluster runs an older version of Kvorum or has not reported its version. ` +
-      "Upgrade or remove that server, finalize the upgrade if it is held, then try again",
+    `Cannot use ${feature}: the upgrade is held, or a server of this cluster runs an older version of Kvorum or has not reported its version. ` +
+      "Upgrade or remove such a server, finalize the upgrade if it is held, then try again",
     { detail: UPGRADE_REQUIRED_DETAIL },
   );
 }

@@ -63,6 +63,12 @@ export const CHANGED_DEFAULTS = {
     message:
       "Other sites' web pages can use no route. If you open the UI under a name that is not this machine's, add it to http_config.allowed_hosts",
   },
+  dnsCache: {
+    choices: ["dns_config.cache_max_age"],
+    applies: ({ config }) => config.dns.useCache,
+    message:
+      "dns_config.use_cache reuses a prepared query's or another datacenter's answer for one second. Set dns_config.cache_max_age for a longer time",
+  },
   issuedHttps: {
     choices: [],
     applies: (site) => getPendingCertificate(site) !== undefined,

@@ -183,6 +183,10 @@ describe("validate, for a changed default", () => {
       meets: { ...open, ...DENY, encrypt: KEY, ui: true },
       choice: { http_config: { allowed_hosts: [] } },
     },
+    dnsCache: {
+      meets: { dns_config: { use_cache: true } },
+      choice: { dns_config: { use_cache: true, cache_max_age: "10s" } },
+    },
     issuedHttps: { meets: { ports: { https: 8501 } }, choice: { ports: {} }, isManager: true },
   };
   for (const name of Object.keys(CHANGED_DEFAULTS) as (keyof typeof CHANGED_DEFAULTS)[])

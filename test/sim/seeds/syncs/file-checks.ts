@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { MirrorCache } from "../../../../src/api/mirror/mirror-cache.ts";
 import { AgentStateFileWriter } from "../../../../src/cli/agent-files.ts";
 import { writeContexts } from "../../../../src/cli/context/store.ts";
-import { writeStateFile } from "../../../../src/cli/output-file.ts";
+import { stageFile, writeStateFile } from "../../../../src/cli/output-file.ts";
 import { createGossipMetrics } from "../../../../src/cluster/gossip/metrics.ts";
 import { GossipRateLimitedLog } from "../../../../src/cluster/gossip/rate-limited-log.ts";
 import { SerfSnapshotFile } from "../../../../src/cluster/gossip/snapshot.ts";
@@ -69,5 +69,9 @@ export const CHECKS: SyncChecks = {
     const path = join(directory, "plan");
     await writeStateFile(path, ["text"]);
     tracker.assertSynced(path);
+    const rendered = join(directory, "rendered");
+    await using staged = await stageFile(rendered, Buffer.from("text"), undefined);
+    await staged?.swap();
+    tracker.assertSynced(rendered);
   },
 };

@@ -87,7 +87,9 @@ async function loadFileCheck(t: TestContext, file: string, edited?: EditedFile) 
   return async (): Promise<void> => {
     const tracker = await SyncTracker.start(t);
     await check(directory, tracker, t);
-    assert.deepEqual(tracker.earlyRenames, []);
+    // The tracker also sees tsx, which renames the files of its cache.
+    const earlyRenames = tracker.earlyRenames.filter((path) => path.startsWith(directory));
+    assert.deepEqual(earlyRenames, []);
   };
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
 import { CHANGED_DEFAULTS } from "../../../src/daemon/lifecycle/changed-defaults.ts";
@@ -94,11 +94,14 @@ describe("validate, for ACLs that deny by default", () => {
 
   it("is silent for a member of a swarm, and leaves its data alone", async () => {
     const directory = addManagerData(prepare(DENY));
-    const describeFiles = (): string =>
-      execFileSync("find", [directory, "-printf", "%p %s %T@\n"]).toString();
+    const describeFiles = () =>
+      readdirSync(directory, { recursive: true, encoding: "utf8" }).map((path) => {
+        const { size, mtimeMs } = statSync(join(directory, path));
+        return { path, size, mtimeMs };
+      });
     const before = describeFiles();
     assert.deepEqual(await validateIn(directory), VALID);
-    assert.equal(describeFiles(), before);
+    assert.deepEqual(describeFiles(), before);
   });
 });
 

@@ -228,9 +228,10 @@ export class Normalizer {
 
   #id(text: string, isId: boolean): string {
     const short = text.slice(0, 12);
+    // Only a short ID can be mistaken for a word. A full one may lack digits by chance.
     const looksLikeId =
       isId ||
-      text.length === 64 ||
+      text !== short ||
       this.#knownIds.has(short) ||
       (/\d/.test(text) && /[a-z]/.test(text));
     if (!looksLikeId || this.#literals.has(text) || /[A-Z]/.test(text)) return text;

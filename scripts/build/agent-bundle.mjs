@@ -3,6 +3,8 @@
 // for those, so each chunk is converted to a function that `load-chunks.cjs` compiles.
 //
 // The first line of the bundle is a JSON index of the chunks, in a comment. The chunks follow.
+// A complete build compresses some of them later. To look up a line of a stack trace, use the
+// bundle of a `--minimal` build, which has the same name and lines.
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import { build, transform } from "esbuild";

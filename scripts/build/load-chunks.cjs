@@ -14,8 +14,8 @@ const MAX_INDEX_BYTES = 65_536;
 const SLICE_NS = 5_000_000n;
 
 /**
- * Returns `importChunk`, which resolves with the exports of a chunk, and the number of chunks. The
- * entry point is chunk 0. `onCompiled` receives each chunk's ID and script.
+ * Returns `importChunk`, which resolves with the exports of a chunk, the number of chunks, and the
+ * open bundle. The entry point is chunk 0. `onCompiled` receives each chunk's ID and script.
  */
 function openChunks(name, onCompiled = () => undefined) {
   const filename = join(__dirname, name);
@@ -59,7 +59,7 @@ function openChunks(name, onCompiled = () => undefined) {
     return chunks[id];
   }
 
-  return { importChunk, count: bundle.index.length, listImports: (id) => bundle.index[id].imports };
+  return { importChunk, count: bundle.index.length, bundle };
 }
 
 /**

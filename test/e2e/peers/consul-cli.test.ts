@@ -105,7 +105,13 @@ for (const { agent, program, lines } of [
 /** The flags that Kvorum, or a Consul after 1.8.7, adds to each command. */
 const ADDED_FLAGS: Readonly<Record<string, readonly string[]>> = {
   "kv get": ["-after=<string>", "-at=<string>", "-limit=<uint>"],
-  "kv put": ["-detailed", "-expires-after=<string>", "-idempotency-key=<string>"],
+  "kv put": [
+    "-detailed",
+    "-expires-after=<string>",
+    "-idempotency-key=<string>",
+    "-message=<string>",
+  ],
+  maint: ["-all", "-node=<string>"],
   watch: ["-filter=<string>"],
 };
 

@@ -229,7 +229,7 @@ describe("a site on default settings, with agents that lack root", { timeout: 1_
       /status 500, and the old one with 200/,
     ],
     ["400 for every page", 250, "*", 400, /status 400, and the old one with 200/],
-    ["500 for every order", 200, "POST", 500, /failed (POST \/cgi-bin\/order|\d+%)/],
+    ["500 for every order", 200, "POST", 500, /failed (POST \/… |\d+%)/],
   ] as const;
   for (const [name, intervalMs, BROKEN, STATUS, cause] of releases)
     step(`rejects ${name}, and keeps both old replicas`, async (t) => {

@@ -64,8 +64,8 @@ case "${1:-}" in
     shift
     set -- "$program" recover "-data-dir=$data_dir" "-config-dir=$config_dir" "$@"
     ;;
-  acl | backup | catalog | compose | config | connect | context | debug | event | events | exec | force-leave | info | init | intention | join | keygen | keyring | kubeconfig | kv | \
-    leave | lock | login | logout | maint | members | migrate | monitor | network | node | notify | operator | reload | rtt | secret | service | services | snapshot | stack | status | swarm | tls | top | validate | \
+  acl | backup | catalog | compose | config | connect | context | debug | env | event | events | exec | force-leave | info | init | intention | join | keygen | keyring | kubeconfig | kv | \
+    leave | lock | login | logout | maint | members | migrate | monitor | network | node | notify | operator | reload | rtt | secret | service | services | snapshot | stack | status | swarm | template | tls | top | validate | \
     version | volume | watch | why)
     set -- "$program" "$@"
     ;;

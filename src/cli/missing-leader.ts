@@ -6,22 +6,30 @@ import { escapeToSingleLine } from "./escape.ts";
 
 const OPTIONS = { timeoutMs: 1_000 };
 /** This must exceed the 1.5 s that a leaderless overview waits for unresponsive servers. */
-const OVERVIEW_OPTIONS = { timeoutMs: 2_500 };
+const OVERVIEW_TIMEOUT_MS = 2_500;
+/** An agent that cannot check the token also waits 7 s for a leader, by default. */
+const UNCHECKED_OVERVIEW_TIMEOUT_MS = 10_000;
 
 /**
  * Says on standard error why the agent is cut off from the servers, if it knows. Gossip alone lists
- * an agent as alive even after its removal from the cluster.
+ * an agent as alive even after its removal from the cluster. If the command has failed, it waits
+ * longer, because the cause is then the only useful output.
  */
-export async function explainMissingLeader(client: Client, terminal: Terminal): Promise<void> {
-  const cause = await findCause(client);
+export async function explainMissingLeader(
+  client: Client,
+  terminal: Terminal,
+  { hasFailed = false }: { readonly hasFailed?: boolean } = {},
+): Promise<void> {
+  const timeoutMs = hasFailed ? UNCHECKED_OVERVIEW_TIMEOUT_MS : OVERVIEW_TIMEOUT_MS;
+  const cause = await findCause(client, timeoutMs);
   if (cause !== "") terminal.error(escapeToSingleLine(`This agent reaches no leader: ${cause}`));
 }
 
-async function findCause(client: Client): Promise<string> {
+async function findCause(client: Client, timeoutMs: number): Promise<string> {
   try {
     if ((await client.json("GET", "/v1/status/leader", OPTIONS)) !== "") return "";
     const overview = asJsonObject(
-      await client.json("GET", "/v1/internal/ui/overview", OVERVIEW_OPTIONS),
+      await client.json("GET", "/v1/internal/ui/overview", { timeoutMs }),
     );
     const problem = asJsonObjects(overview["Problems"]).find(({ Code }) => Code === "no-leader");
     return asString(problem?.["Message"]);

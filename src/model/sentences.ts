@@ -50,6 +50,8 @@ export const COMPOSED_SENTENCES = {
     "It runs and answers on its RPC port, but gossip reports it as failed. Check its gossip key, and its gossip port for TCP and UDP",
   "server-cut-off":
     "It has no contact with the leader {node}, although other servers do. Check the network between the two",
+  "servers-untrusted":
+    'If "node rm" has removed this server, the others have a new CA. In that case, run "kvorum swarm leave --force" and "kvorum swarm join" on it',
   "server-removed":
     'The other servers have a leader, and have removed this one. After "node rm", run "kvorum swarm leave --force" and "kvorum swarm join" on it',
   "fix-read-exit":

@@ -59,7 +59,8 @@ export const membersCommand: Command = {
           .json("GET", "/v1/agent/members", { query })
           .catch(async (error: unknown) => {
             // Without a leader, the agent may be unable to check the token.
-            if (error instanceof StatusError) await explainMissingLeader(client, terminal);
+            if (error instanceof StatusError)
+              await explainMissingLeader(client, terminal, { hasFailed: true });
             throw error;
           });
         const all = asJsonObjects(response).map((item) => parseMember(item, segment));

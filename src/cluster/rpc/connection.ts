@@ -8,7 +8,11 @@ import {
   type TlsPeer,
 } from "../../lib/platform/index.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
-import { KEY_MISMATCH_DETAIL, KvorumError } from "../../lib/util/errors.ts";
+import {
+  KEY_MISMATCH_DETAIL,
+  KvorumError,
+  UNTRUSTED_SERVER_DETAIL,
+} from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { MethodName, StreamingRpcMethods } from "../../model/index.ts";
 import { unpackRaftMessage } from "./compact/raft.ts";
@@ -288,7 +292,7 @@ export class RpcConnection {
       const problem = verifyServerPeer(security, peer, dialed.datacenter);
       if (problem === undefined) return sendHello();
       this.#host.insecure(this.remote, problem);
-      this.#rejectPeer(problem);
+      this.#rejectPeer(problem, { detail: UNTRUSTED_SERVER_DETAIL });
     });
   }
 
@@ -323,10 +327,10 @@ export class RpcConnection {
   }
 
   /** Sends the rejection reason to the peer and closes the connection. */
-  #rejectPeer(reason: string): void {
+  #rejectPeer(reason: string, options?: { readonly detail: string }): void {
     this.#outbox.urgent(FRAME_KIND.refuse, encodeMsgpack([reason]));
     this.#outbox.flush();
-    this.#reason = new KvorumError("unavailable", reason);
+    this.#reason = new KvorumError("unavailable", reason, options);
     this.#connection.end();
   }
 

@@ -1,5 +1,10 @@
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
-import { getErrorMessage, KEY_MISMATCH_DETAIL, KvorumError } from "../../lib/util/errors.ts";
+import {
+  getErrorMessage,
+  KEY_MISMATCH_DETAIL,
+  KvorumError,
+  UNTRUSTED_SERVER_DETAIL,
+} from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { AddressBook } from "./address-book.ts";
 import type { RpcConnection } from "./connection.ts";
@@ -104,7 +109,8 @@ class Peer {
   #attempt = 0;
   #lastError: string | undefined;
   #hasDiskFailed = false;
-  #hasOtherKey = false;
+  /** The `detail` of the cause of the last failed dial. */
+  #failureDetail: string | undefined;
   #closed = false;
 
   constructor(id: NodeId, host: PeerDependencies) {
@@ -128,7 +134,12 @@ class Peer {
 
   /** Whether the last dial failed because the two servers have different gossip keys. */
   get hasOtherKey(): boolean {
-    return this.#lastError !== undefined && this.#hasOtherKey;
+    return this.#lastError !== undefined && this.#failureDetail === KEY_MISMATCH_DETAIL;
+  }
+
+  /** Whether the last dial failed because this server refused the other's certificate. */
+  get isUntrusted(): boolean {
+    return this.#lastError !== undefined && this.#failureDetail === UNTRUSTED_SERVER_DETAIL;
   }
 
   attach(link: RpcConnection): void {
@@ -212,7 +223,7 @@ class Peer {
       (error: unknown) => {
         this.#dialing = false;
         const cause = error instanceof KvorumError ? error.cause : undefined;
-        this.#hasOtherKey = cause instanceof KvorumError && cause.detail === KEY_MISMATCH_DETAIL;
+        this.#failureDetail = cause instanceof KvorumError ? cause.detail : undefined;
         this.#failed(getErrorMessage(error));
       },
     );

@@ -268,6 +268,11 @@ export class RpcTransport implements AsyncDisposable {
     return this.#peers.find(id)?.hasOtherKey === true;
   }
 
+  /** Reports whether a server runs, but has a certificate that this one refuses. */
+  isUntrusted(id: NodeId): boolean {
+    return this.#peers.find(id)?.isUntrusted === true;
+  }
+
   measureLink(id: NodeId): LinkQuality | undefined {
     return this.#peers.find(id)?.link?.measureLink();
   }

@@ -221,11 +221,16 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
     const error = context.rpc.getDialError(id)?.replaceAll(name, () => label);
     return error === undefined ? [] : quote(`${label}: ${error}`);
   });
-  // Servers that are refused for their version or key are not lost, and may have a leader of their own.
   const { servers } = context.raft.status().configuration;
+  // The removal of a manager replaces the CA, so a server that missed it cannot be told of it.
+  const hasUntrusted = servers.some(({ id }) => context.rpc.isUntrusted(id));
+  if (hasUntrusted) causes.push(explain("servers-untrusted"));
+  // Servers that are refused for their version, key or certificate are not lost, and may have a
+  // leader of their own.
   const mayBeLost =
     listVoterIds(context).length > 1 &&
     context.rpc.outdatedServers.findAdvice(servers) === undefined &&
+    !hasUntrusted &&
     !servers.some(({ id }) => context.rpc.hasOtherKey(id));
   const haveAllResponded = evidence.survey?.every(({ stats }) => stats !== undefined) === true;
   const isAlone = servers.length === 0 && context.members.servers().length <= 1;

@@ -340,6 +340,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "У него нет связи с лидером {node}, хотя у других серверов она есть. Проверьте сеть между ними",
     zh: "它与领导者 {node} 失去联系，但其他服务器仍有联系。请检查两者之间的网络",
   },
+  "servers-untrusted": {
+    ru: "Если этот сервер удалён командой node rm, у остальных уже новый CA. В этом случае выполните на нём kvorum swarm leave --force и kvorum swarm join",
+    zh: "如果此服务器已被 node rm 移除，其他服务器已使用新的 CA。此时请在其上运行 kvorum swarm leave --force 和 kvorum swarm join",
+  },
   "server-removed": {
     ru: "У других серверов есть лидер, а этот сервер удалён. После node rm выполните на нём kvorum swarm leave --force и kvorum swarm join",
     zh: "其他服务器有领导者，此服务器已被移除。node rm 之后，请在其上运行 kvorum swarm leave --force 和 kvorum swarm join",

@@ -7,7 +7,9 @@ import { Lab } from "../guides/lab.ts";
 
 const MISSING = findMissingNetworkRequirement();
 
-it("members says that a server was removed while it was down", { timeout: 600_000 }, async (t) => {
+it("tells a server that was removed while it was down to join again", {
+  timeout: 600_000,
+}, async (t) => {
   if (MISSING) return cannotRun(t, MISSING);
   await using lab = new Lab(3);
   await lab.boot();
@@ -20,6 +22,15 @@ it("members says that a server was removed while it was down", { timeout: 600_00
   await removed.stopAgent("SIGKILL");
   await expect(first, "kvorum node demote node-3 && kvorum node rm --force node-3", /node-3/);
   await removed.startAgent();
-  await expect(removed, "kvorum members || true", /This node was removed from the swarm/);
+  // The others have replaced the CA, so this server cannot verify their word.
+  const advice = /unknown authority.*"node rm" has removed this server.*swarm leave --force/;
+  await expect(removed, "kvorum members || true", advice);
+  const status = await removed.run("! kvorum status");
+  assert.match(status, advice);
+  assert.doesNotMatch(status, /kvorum recover/);
+  await removed.run("kvorum swarm leave --force");
+  const token = (await first.run("kvorum swarm join-token -q manager")).trim();
+  await removed.run(`kvorum swarm join --token ${token} 10.0.0.1:2377`);
+  await expect(first, "kvorum status", /3 voters/);
   await removed.host.kill();
 });

@@ -80,7 +80,7 @@ describe("the overview of a cluster without the orchestrator", () => {
         tenants: { findFullTenant: () => undefined },
         listNearlyFullPrefixes: () => [],
       },
-      rpc: { hasOtherKey: () => false },
+      rpc: { hasOtherKey: () => false, isUntrusted: () => false },
       raft: {
         status: () => ({ ...status, configuration: { servers } }),
         listLowDisks: () => ["lost"],

@@ -149,7 +149,10 @@ function createHost(scope: Scope): ProxyHost {
 async function startKvorum(host: ProxyHost, program: string): Promise<ProxyUnderTest> {
   const { address } = host;
   const flags = ["-dev", "-engine=none", `-bind=${address}`, `-client=${address}`];
-  const agent = host.start("kvorum", program, ["agent", ...flags]);
+  // The commands come from outside the host's namespace, so the agent cannot tell their user.
+  const admin = '-hcl=http_config { allow_admin_from = ["198.18.0.0/15"] }';
+  const peers = `-hcl=serf_lan_allowed_cidrs = ["${address}/32"]`;
+  const agent = host.start("kvorum", program, ["agent", ...flags, admin, peers]);
   const run = (args: readonly string[], input = ""): Buffer =>
     execFileSync(program, args, {
       input,

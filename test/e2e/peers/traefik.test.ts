@@ -292,6 +292,9 @@ async function startProxies(
     "-engine=none",
     `-bind=${address}`,
     `-client=${address}`,
+    `-hcl=serf_lan_allowed_cidrs = ["${address}/32"]`,
+    // The commands come from outside the namespace, so the agent cannot tell their user.
+    '-hcl=http_config { allow_admin_from = ["198.18.0.0/15"] }',
   ]);
   await until("the agent accepts a secret", () => createSecret("tls", SERVER_CERT + SERVER_KEY));
   createSecret("users", USERS);

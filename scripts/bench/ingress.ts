@@ -149,7 +149,7 @@ function createHost(scope: Scope): ProxyHost {
 async function startKvorum(host: ProxyHost, program: string): Promise<ProxyUnderTest> {
   const { address } = host;
   const flags = ["-dev", "-engine=none", `-bind=${address}`, `-client=${address}`];
-  // The commands come from outside the host's namespace, so the agent cannot tell their user.
+  // The CLI runs in another network namespace, so the agent treats it as a remote caller.
   const admin = '-hcl=http_config { allow_admin_from = ["198.18.0.0/15"] }';
   const peers = `-hcl=serf_lan_allowed_cidrs = ["${address}/32"]`;
   const agent = host.start("kvorum", program, ["agent", ...flags, admin, peers]);

@@ -7,13 +7,16 @@ import { escapeToSingleLine } from "./escape.ts";
 const OPTIONS = { timeoutMs: 1_000 };
 /** This must exceed the 1.5 s that a leaderless overview waits for unresponsive servers. */
 const OVERVIEW_TIMEOUT_MS = 2_500;
-/** An agent that cannot check the token also waits 7 s for a leader, by default. */
+/**
+ * This must also exceed the default `rpc_hold_timeout` of 7 s, for which the agent waits for a
+ * leader to resolve the ACL token before it builds the overview.
+ */
 const UNCHECKED_OVERVIEW_TIMEOUT_MS = 10_000;
 
 /**
  * Says on standard error why the agent is cut off from the servers, if it knows. Gossip alone lists
- * an agent as alive even after its removal from the cluster. If the command has failed, it waits
- * longer, because the cause is then the only useful output.
+ * an agent as alive even after its removal from the cluster. `hasFailed` selects a longer
+ * timeout, because the cause is the only useful output of a command that has failed.
  */
 export async function explainMissingLeader(
   client: Client,

@@ -109,7 +109,7 @@ class Peer {
   #attempt = 0;
   #lastError: string | undefined;
   #hasDiskFailed = false;
-  /** The `detail` of the cause of the last failed dial. */
+  /** Why the last dial failed, as a `KvorumError.detail` such as `KEY_MISMATCH_DETAIL`. */
   #failureDetail: string | undefined;
   #closed = false;
 
@@ -144,6 +144,7 @@ class Peer {
 
   attach(link: RpcConnection): void {
     this.#lastError = undefined;
+    this.#failureDetail = undefined;
     this.#hasDiskFailed = false;
     this.#links.push(link);
     this.#failures = 0;
@@ -216,6 +217,7 @@ class Peer {
     this.#host.dial(address).then(
       (link) => {
         this.#dialing = false;
+        this.#failureDetail = undefined;
         // Count the dial as failed if a different server now has this address.
         if (link.hello?.id === this.id) this.#failures = 0;
         else this.#failed(`${address} belongs to another server now`);

@@ -268,7 +268,7 @@ export class RpcTransport implements AsyncDisposable {
     return this.#peers.find(id)?.hasOtherKey === true;
   }
 
-  /** Reports whether a server runs, but has a certificate that this one refuses. */
+  /** Reports whether the last dial of a server failed because its certificate did not verify. */
   isUntrusted(id: NodeId): boolean {
     return this.#peers.find(id)?.isUntrusted === true;
   }

@@ -90,7 +90,7 @@ export const UNKNOWN_INDEX_DETAIL = "unknown-index";
 export const UNCHECKED_TOKEN_DETAIL = "unchecked-token";
 /** The detail of an `unavailable` error for a peer that runs, but has another gossip key. */
 export const KEY_MISMATCH_DETAIL = "key-mismatch";
-/** The detail of an `unavailable` error for a server that runs, but whose certificate is refused. */
+/** The detail of an `unavailable` error for a server whose TLS certificate does not verify. */
 export const UNTRUSTED_SERVER_DETAIL = "untrusted-server";
 
 /** No leader is known. The message matches Consul's. */

@@ -222,7 +222,8 @@ function buildNoLeaderProblem(context: ServerContext, evidence: StoreEvidence): 
     return error === undefined ? [] : quote(`${label}: ${error}`);
   });
   const { servers } = context.raft.status().configuration;
-  // The removal of a manager replaces the CA, so a server that missed it cannot be told of it.
+  // Removing a manager rotates the CA. A server that was down during its own removal therefore
+  // fails every TLS handshake, and never receives the error that says it was removed.
   const hasUntrusted = servers.some(({ id }) => context.rpc.isUntrusted(id));
   if (hasUntrusted) causes.push(explain("servers-untrusted"));
   // Servers that are refused for their version, key or certificate are not lost, and may have a

@@ -22,7 +22,7 @@ it("tells a server that was removed while it was down to join again", {
   await removed.stopAgent("SIGKILL");
   await expect(first, "kvorum node demote node-3 && kvorum node rm --force node-3", /node-3/);
   await removed.startAgent();
-  // The others have replaced the CA, so this server cannot verify their word.
+  // The removal has rotated the CA, so this server no longer trusts the others' certificates.
   const advice = /unknown authority.*"node rm" has removed this server.*swarm leave --force/;
   await expect(removed, "kvorum members || true", advice);
   const status = await removed.run("! kvorum status");

@@ -293,7 +293,7 @@ async function startProxies(
     `-bind=${address}`,
     `-client=${address}`,
     `-hcl=serf_lan_allowed_cidrs = ["${address}/32"]`,
-    // The commands come from outside the namespace, so the agent cannot tell their user.
+    // The CLI runs in another network namespace, so the agent treats it as a remote caller.
     '-hcl=http_config { allow_admin_from = ["198.18.0.0/15"] }',
   ]);
   await until("the agent accepts a secret", () => createSecret("tls", SERVER_CERT + SERVER_KEY));

@@ -24,6 +24,7 @@ export class AdvisingClient extends Client {
   tokenFile: string | undefined;
   #needsToken = false;
   #hasReportedFreeze = false;
+  #isAdvising = true;
   readonly #terminal: Terminal;
 
   constructor(options: ClientOptions, terminal: Terminal) {
@@ -54,13 +55,11 @@ export class AdvisingClient extends Client {
       const isRestricted =
         isKeyringDenial || getMissingPermission(headers) !== "" || this.hasHiddenResults;
       this.#needsToken ||= isRestricted && this.isAnonymous;
-      this.#terminal.advise?.(
-        this.#needsToken ? NO_TOKEN_ADVICE : explainDeniedBulkWrite(path, response),
-      );
+      this.#advise(this.#needsToken ? NO_TOKEN_ADVICE : explainDeniedBulkWrite(path, response));
       return response;
     } catch (error) {
       if (isAgentAbsent(error))
-        this.#terminal.advise?.(
+        this.#advise(
           `No agent is running at ${this.#address}. Start one with "sudo systemctl start kvorum" or ` +
             '"kvorum agent -dev", or set its address with -http-addr or KVORUM_HTTP_ADDR.',
         );
@@ -70,7 +69,13 @@ export class AdvisingClient extends Client {
 
   /** Gives the advice for a denial that no response's headers show, such as that of a stream. */
   adviseOnFailure(error: unknown): void {
-    if (this.isAnonymous && isHiddenResult(error)) this.#terminal.advise?.(NO_TOKEN_ADVICE);
+    if (this.isAnonymous && isHiddenResult(error)) this.#advise(NO_TOKEN_ADVICE);
+  }
+
+  /** Withdraws the advice so far, and gives none for requests that are in flight or sent later. */
+  stopAdvising(): void {
+    this.#advise(undefined);
+    this.#isAdvising = false;
   }
 
   /** Returns an error's message for a log. That of a refusal includes the remedy. */
@@ -88,6 +93,10 @@ export class AdvisingClient extends Client {
   get #address(): string {
     const { endpoint } = this;
     return endpoint.kind === "unix" ? endpoint.path : endpoint.origin;
+  }
+
+  #advise(advice: string | undefined): void {
+    if (this.#isAdvising) this.#terminal.advise?.(advice);
   }
 
   #reportFreeze(): void {

@@ -102,10 +102,9 @@ async function runProgram(
       },
     );
     if (flags.bool("once")) await settings[Symbol.asyncDispose]();
-    const exitCode = await supervisor.run(settings.value);
-    // The exit code is the program's, so advice about an earlier request would mislead.
-    terminal.advise?.(undefined);
-    return exitCode;
+    // From here on, the exit code is the program's, so advice about a request would mislead.
+    client.stopAdvising();
+    return await supervisor.run(settings.value);
   } catch (error) {
     if (supervisor.stopped.aborted) return supervisor.stopExitCode;
     if (!(error instanceof StatusError)) throw error;

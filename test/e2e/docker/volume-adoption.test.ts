@@ -197,10 +197,12 @@ describe("volumes on three hosts", { timeout: 600_000 }, () => {
     await host(1).docker("service", "scale", "-d", "twin=0");
     await until(
       "the volume is deleted",
-      () =>
-        host(2)
-          .engine("volume", "rm", "twin")
-          .then(Boolean, () => false),
+      async () => {
+        // The keeper's container would make Docker refuse.
+        const keepers = await host(2).engine("ps", "-aq", "--filter=name=kvorum-volume-keeper");
+        if (keepers !== "") await host(2).engine("rm", "-f", ...keepers.split("\n"));
+        return await host(2).engine("volume", "rm", "twin");
+      },
       TIMEOUT_MS,
       500,
     );
@@ -292,7 +294,7 @@ describe("volumes on three hosts", { timeout: 600_000 }, () => {
     await kvorum("node", "update", "--availability=active", "h2");
   });
 
-  test("keeps idle volumes through a prune if protect_idle_volumes is set", async () => {
+  test("keeps idle volumes through a prune", async () => {
     const node = host(2);
     const claim = await node.engine("volume", "ls", "-qf=label=io.kvorum.volume.name=default/data");
     const waitForKeeper = (name: string): Promise<unknown> => {
@@ -320,8 +322,6 @@ describe("volumes on three hosts", { timeout: 600_000 }, () => {
         "-af",
         "--volumes",
       );
-    await node.stopAgent();
-    await node.startAgent("-hcl=protect_idle_volumes = true");
     await kubectl("delete", "pod", "keeper");
     await kvorum("node", "update", "--availability=drain", "h2");
     for (const name of [claim, "twin"]) await waitForKeeper(name);

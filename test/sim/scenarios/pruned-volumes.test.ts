@@ -90,13 +90,7 @@ it("copies no empty volume if a move's source is deleted as its worker is create
 
 it("keeps a protected volume mounted throughout a crash loop, and releases it later [slow]", () =>
   runScenario(
-    {
-      seed: 1,
-      servers: 1,
-      clients: 0,
-      featureNames: ["workloads", "engine"],
-      settings: () => ({ protect_idle_volumes: true }),
-    },
+    { seed: 1, servers: 1, clients: 0, featureNames: ["workloads", "engine"] },
     async (world, _api, modules) => {
       const random = new SimRandom(1);
       const workloads = modules.listWorkloads(random, ["s1"]);

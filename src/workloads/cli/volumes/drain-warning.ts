@@ -24,7 +24,6 @@ export async function warnOfRemainingVolumes(
   const shown = names.slice(0, MAX_NAMED_VOLUMES).join(", ");
   terminal.error(
     `Warning: these volumes stay on the drained node: ${shown}${omitted > 0 ? ` and ${omitted} more` : ""}. ` +
-      "Unless that node sets protect_idle_volumes, docker volume prune can delete them. " +
       "To move them, repeat this command with --move-volumes.",
   );
 }

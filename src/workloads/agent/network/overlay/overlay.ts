@@ -645,11 +645,12 @@ export class OverlayNetworkManager {
     const joined = await this.#join(network, endpointId);
     const [address = ""] = addresses;
     this.#displaced.add(endpointId, network.id, address);
+    const isPodNetwork = network.routes?.includes(ENDPOINT_SUBNET) === true;
     if (this.#addresses.isConfined(network.id, address)) {
       const mac = deriveContainerMac(addresses);
-      await this.#sourceGuard.confineOverlayPort({ endpointId, mac, addresses });
+      const failure = await this.#sourceGuard.confineOverlayPort({ endpointId, mac, addresses });
+      if (isPodNetwork && failure !== undefined) this.#policies?.admitUnfiltered(failure);
     }
-    const isPodNetwork = network.routes?.includes(ENDPOINT_SUBNET) === true;
     // A container on an internal network gets no gateway address.
     if (isPodNetwork && !network.internal) await this.#policies?.join(endpointId, address);
     return joined;

@@ -4,6 +4,8 @@ import type { KernelNetworkClient } from "./kernel.ts";
 import { getBridgePortName, OVERLAY_NAMESPACE } from "./names.ts";
 import { buildSourceFilter, type InterfaceAddresses } from "./source-filter.ts";
 
+const REQUIREMENT = "the node needs tc and the kernel modules sch_ingress and cls_bpf";
+
 /** A container's interface on an overlay network. */
 export interface OverlayInterface extends InterfaceAddresses {
   readonly endpointId: string;
@@ -16,8 +18,8 @@ export interface GatewayInterface extends InterfaceAddresses {
 
 /**
  * Keeps containers from sending with addresses that are not theirs. Each filter is on the outer end
- * of a veth pair, so it needs no cleanup, and outlasts the agent and a flush of the firewall. A
- * failure is only logged, so that a node without the kernel's support still runs its tasks.
+ * of a veth pair, so it needs no cleanup, and outlasts the agent and a flush of the firewall. Each
+ * method resolves with the reason if it failed, so that the caller can refuse the container.
  */
 export class SourceGuard {
   readonly #kernel: KernelNetworkClient;
@@ -30,9 +32,9 @@ export class SourceGuard {
   }
 
   /** Limits a container's port on an overlay network's bridge to its addresses. */
-  confineOverlayPort(own: OverlayInterface): Promise<void> {
+  confineOverlayPort(own: OverlayInterface): Promise<string | undefined> {
     const commands = buildCommands(getBridgePortName(own.endpointId), buildSourceFilter(own));
-    return this.#warnOnFailure(() =>
+    return this.#tryToConfine(() =>
       this.#kernel.runWithInput(commands, "tc", "-n", OVERLAY_NAMESPACE, "-batch", "-"),
     );
   }
@@ -41,8 +43,12 @@ export class SourceGuard {
    * Limits the gateway port of the container that has an overlay endpoint. Also closes `vxlanPort`,
    * through which the container could inject frames with any address into an overlay network.
    */
-  confineGatewayPort(endpointId: string, own: GatewayInterface, vxlanPort: number): Promise<void> {
-    return this.#warnOnFailure(async () => {
+  confineGatewayPort(
+    endpointId: string,
+    own: GatewayInterface,
+    vxlanPort: number,
+  ): Promise<string | undefined> {
+    return this.#tryToConfine(async () => {
       const port = await this.#kernel.findHostPort(getBridgePortName(endpointId), own.bridge);
       // The port is missing if the container has already exited.
       if (port === undefined) return;
@@ -51,18 +57,20 @@ export class SourceGuard {
     });
   }
 
-  async #warnOnFailure(confine: () => Promise<unknown>): Promise<void> {
+  async #tryToConfine(confine: () => Promise<unknown>): Promise<string | undefined> {
     try {
       await confine();
+      return undefined;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       const hasExited = /Cannot find device|does not exist|No such device/.test(error.message);
-      if (hasExited || this.#hasWarned) return;
+      if (hasExited) return undefined;
+      if (!this.#hasWarned)
+        this.#logger.warn(`Failed to filter a container's source addresses; ${REQUIREMENT}`, {
+          error: error.message,
+        });
       this.#hasWarned = true;
-      this.#logger.warn(
-        "Failed to filter a container's source addresses, so it can forge them; install tc and the kernel modules sch_ingress and cls_bpf",
-        { error: error.message },
-      );
+      return `${REQUIREMENT} to filter source addresses (${error.message})`;
     }
   }
 }

@@ -1,6 +1,7 @@
 import type { DockerClient } from "../../../../lib/docker-client/index.ts";
 import {
   type Clock,
+  type FileSystem,
   type JobSupervisor,
   type Logger,
   type ProcessRunner,
@@ -41,6 +42,8 @@ const RETRY_MIN_MS = 100;
 const RETRY_MAX_MS = 5_000;
 /** Interval at which the engine is asked for the gateway address of a starting pod. */
 const GATEWAY_POLL_INTERVAL_MS = 50;
+/** The kernel has this file unless it was built or booted without IPv6. */
+const IPV6_INTERFACES_PATH = "/proc/net/if_inet6";
 
 /** The cluster and the engine that a node's policy rules depend on. */
 export interface PolicySource {
@@ -58,6 +61,7 @@ export interface PolicySource {
 
 export interface NetworkPolicyEnforcerOptions {
   readonly clock: Clock;
+  readonly files: Pick<FileSystem, "read">;
   readonly jobs: JobSupervisor;
   readonly logger: Logger;
   readonly processes: ProcessRunner;
@@ -93,7 +97,6 @@ export class NetworkPolicyEnforcer {
   /** IDs of the isolated pods that no longer exist, according to the last update. */
   #gone: ReadonlySet<string> = new Set();
   #isolations: readonly Isolation[] = [];
-  #hasWarnedOfIpv6 = false;
   #fetching: Promise<void> | undefined;
   #isWatching = false;
 
@@ -188,6 +191,14 @@ export class NetworkPolicyEnforcer {
     void this.#locator.request();
   }
 
+  /**
+   * Admits a pod whose source addresses the node could not filter. Throws with code `unavailable`
+   * if the cluster has a policy, because the pod could evade it with another pod's address.
+   */
+  admitUnfiltered(filterFailure: string): void {
+    if (this.#hasPolicies) throw createUnenforcedError(filterFailure);
+  }
+
   /** Removes the rules for a detached container, before the engine reuses its gateway address. */
   async leave(): Promise<void> {
     if (this.#isolations.length > 0) await this.#rules.request();
@@ -273,21 +284,12 @@ export class NetworkPolicyEnforcer {
     return (await this.#writeIpv6Rules(gateway, verify)) || hostChanged || changed;
   }
 
-  /** A failure is only logged, so that a node without IPv6 still runs isolated pods. */
   async #writeIpv6Rules(gateway: GatewayState | undefined, verify: boolean): Promise<boolean> {
     const rules = gateway ? buildIpv6Rules(this.#isolations, gateway) : EMPTY_IPTABLES_RULE_SET;
-    try {
-      return await this.#firewalls.ipv6.apply(rules, verify);
-    } catch (error) {
-      crashOnBug(error);
-      if (!this.#hasWarnedOfIpv6)
-        this.#options.logger.warn(
-          "Failed to apply network policies to the IPv6 clients of host ports; install ip6tables, or disable IPv6",
-          { error },
-        );
-      this.#hasWarnedOfIpv6 = true;
+    // A kernel without IPv6 has no such clients, and ip6tables fails on it.
+    if (rules.hooks.length > 0 && !(await this.#options.files.read(IPV6_INTERFACES_PATH)))
       return false;
-    }
+    return await this.#firewalls.ipv6.apply(rules, verify);
   }
 
   *#compile(updates: readonly PolicyUpdate[]): Generator<void, readonly Isolation[]> {

@@ -1,9 +1,16 @@
 /** The key under which a server notes the sending agent in the options. It is never encoded. */
 export const SENDING_AGENT = Symbol("sending agent");
 
-interface CallerOptions {
+/**
+ * The key under which a caller notes in the options that it caches results itself. It is never
+ * encoded, so only a server in the caller's process sees it.
+ */
+export const HAS_OWN_CACHE = Symbol("has own cache");
+
+export interface CallerOptions {
   readonly token?: string;
   readonly [SENDING_AGENT]?: string;
+  readonly [HAS_OWN_CACHE]?: boolean;
 }
 
 /** Identifies an RPC request's caller in a `FairQueue`: its token, or else the sending agent. */

@@ -4,7 +4,7 @@ export * from "./acl-calls.ts";
 export * from "./advertised-addresses.ts";
 export type * from "./agent.ts";
 export * from "./backend.ts";
-export { getCaller, SENDING_AGENT } from "./caller.ts";
+export { type CallerOptions, getCaller, HAS_OWN_CACHE, SENDING_AGENT } from "./caller.ts";
 export type * from "./catalog.ts";
 export type * from "./changes.ts";
 export * from "./config-entries.ts";

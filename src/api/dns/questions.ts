@@ -6,7 +6,9 @@ import { type MaybeAsync, mapWhenReady, toAwaitable } from "../../lib/util/async
 import { KvorumError } from "../../lib/util/errors.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
 import {
+  type CallerOptions,
   type FetchedAnswer,
+  HAS_OWN_CACHE,
   MAX_SMALL_LOOKUP_ROWS,
   type Question,
   type ReadMeta,
@@ -166,7 +168,7 @@ function buildReadOptions(
   token: string,
   { allowStale, maxStaleMs }: DnsSettings,
   tracking: ReadOptions["tracking"],
-): ReadOptions {
+): ReadOptions & CallerOptions {
   const consistency = allowStale ? "stale" : "default";
   return {
     datacenter,
@@ -177,5 +179,7 @@ function buildReadOptions(
     maxWaitMs: 0,
     filter: "",
     tracking,
+    // Without `allow_stale`, lookups bypass the store of answers.
+    [HAS_OWN_CACHE]: allowStale,
   };
 }

@@ -1,6 +1,12 @@
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
-import { type MethodName, type ReadOptions, RPC_METHODS } from "../../model/index.ts";
+import {
+  type CallerOptions,
+  HAS_OWN_CACHE,
+  type MethodName,
+  type ReadOptions,
+  RPC_METHODS,
+} from "../../model/index.ts";
 import { MAX_READ_CACHE_BYTES, MAX_READ_CACHE_ENTRIES } from "../limits.ts";
 import {
   type IndexedResult,
@@ -13,7 +19,7 @@ import {
 interface ReadCall {
   readonly method: MethodName;
   readonly request: object;
-  readonly options: ReadOptions;
+  readonly options: ReadOptions & CallerOptions;
 }
 
 interface CacheEntry {
@@ -44,10 +50,10 @@ export class CatalogReadCache {
 
   /**
    * Wraps a read so that identical requests share its result. Returns `read` unchanged if the
-   * method is not cacheable.
+   * method is not cacheable, or if a second copy would only displace other callers' results.
    */
   share<T>({ method, request, options }: ReadCall, read: StateRead<T>): StateRead<T> {
-    if (!RPC_METHODS[method].isCachedOnServer) return read;
+    if (!RPC_METHODS[method].isCachedOnServer || options[HAS_OWN_CACHE]) return read;
     const key = `${method} ${JSON.stringify({ ...V8_SPREAD_WORKAROUND, ...request, options: { filter: options.filter } })}`;
     return (watch, page) => {
       const entry = this.#getOrLoad(page === undefined ? key : getPageKey(key, page), read, page);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { HAS_OWN_CACHE } from "../../../src/model/index.ts";
 import { MAX_READ_CACHE_ENTRIES } from "../../../src/server/limits.ts";
 import { CatalogReadCache } from "../../../src/server/reads/catalog-read-cache.ts";
 import { WatchSet } from "../../../src/server/state/index.ts";
@@ -45,6 +46,14 @@ describe("CatalogReadCache", () => {
     assert.equal(of("web")(), first, "a KV write does not invalidate the cache");
     state.check("c", { serviceId: "web" });
     assert.notEqual(of("web")(), first);
+  });
+
+  it("keeps other results however much a caller with its own cache reads", () => {
+    const { of } = setUp();
+    const first = of("web")();
+    const options = { ...READ, [HAS_OWN_CACHE]: true };
+    for (let index = 0; index < MAX_READ_CACHE_ENTRIES; index++) of(`none${index}`, options)();
+    assert.equal(of("web")(), first);
   });
 
   it("reads again after the state was replaced, even at the same index", () => {

@@ -103,6 +103,16 @@ export function click(scope: Page | Locator, name: string): Promise<void> {
   return scope.getByRole("button", { name, exact: true }).click();
 }
 
+/** Opens the change that follows a key's creation, and waits for the value that it has replaced. */
+export async function openFirstChange(page: Page, replaced: string): Promise<Locator> {
+  const changes = page.locator("details.version");
+  await changes.last().getByText("created").waitFor();
+  const change = changes.nth(-2);
+  await change.locator("summary").click();
+  await change.getByText(`− ${replaced}`).waitFor();
+  return change;
+}
+
 export async function logIn(page: Page, token: string): Promise<void> {
   await page.getByLabel("Token", { exact: true }).fill(token);
   await click(page, "Log in");

@@ -9,7 +9,7 @@ import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { assertAccessible } from "./accessibility.ts";
 import { openBrowser } from "./browser.ts";
-import { tabTo } from "./fixture.ts";
+import { openFirstChange, tabTo } from "./fixture.ts";
 
 /** End-to-end user journeys. Elements are located by ARIA role and visible text. */
 describe("the web UI", { timeout: 600_000 }, () => {
@@ -138,9 +138,8 @@ describe("the web UI", { timeout: 600_000 }, () => {
       .getByText(/created/)
       .last()
       .waitFor();
-    const firstChange = at.locator("details.version").filter({ hasText: "− 10" });
     await at.locator("details.version").nth(3).waitFor();
-    await firstChange.locator("summary").click();
+    const firstChange = await openFirstChange(at, "10");
     await firstChange
       .getByRole("button", { name: "Restore the value from before this change" })
       .click();
@@ -159,11 +158,10 @@ describe("the web UI", { timeout: 600_000 }, () => {
       await route.continue();
     });
     await at.getByRole("link", { name: "timeout" }).click();
-    const change = at.locator("details.version").filter({ hasText: "− 10" });
+    const change = await openFirstChange(at, "10");
     const restore = change.getByRole("button", {
       name: "Restore the value from before this change",
     });
-    await change.locator("summary").click();
     await restore.click();
     await until("the first value is back", async () => (await value("timeout")) === "10");
 

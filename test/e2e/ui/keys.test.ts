@@ -4,7 +4,7 @@ import type { Locator, Page } from "playwright-core";
 import { until } from "../../support/until.ts";
 import { assertAccessible } from "./accessibility.ts";
 import { AdminSite } from "./admin-site.ts";
-import { click, logIn, useBrowser } from "./fixture.ts";
+import { click, logIn, openFirstChange, useBrowser } from "./fixture.ts";
 
 const findEditor = (page: Page): Locator => page.getByRole("textbox", { name: "New value" });
 
@@ -95,8 +95,12 @@ describe("keys and folders in the web UI", { timeout: 600_000 }, () => {
     const page = await open(t, site.getUrl("kv/temporary/edit"));
     if (page === undefined) return;
     await click(page, "Show more");
-    const change = page.locator("details.version").filter({ hasText: "− first" });
-    await change.locator("summary").click();
+    const change = await openFirstChange(page, "first");
+    assert.equal(
+      await page.locator("details.version .diff").count(),
+      1,
+      "closed ones have no diff",
+    );
     await click(change, "Restore the value from before this change");
     await page.getByText("1h0m0s after the last write").waitFor();
     await waitForValue("temporary", "first");

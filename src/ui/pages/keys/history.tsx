@@ -9,6 +9,7 @@ import { t } from "../../text.ts";
 import { type Entry, fetchEntry, writeKey } from "./entry.ts";
 import { encodeKey } from "./paths.tsx";
 import { ValueDiff } from "./value-diff.tsx";
+import { VersionDetails } from "./version-details.tsx";
 import { describeWrite, MessageField, type WriteStamp } from "./writer.tsx";
 
 interface Version extends WriteStamp {
@@ -71,8 +72,10 @@ export function KeyHistory({ name, current }: KeyHistoryProps) {
     <section>
       <h2>{t("history")}</h2>
       {changes.map(({ before, after }) => (
-        <details key={`${before.Index}-${after.Index}`} class="version">
-          <summary>{describeChange(before, after)}</summary>
+        <VersionDetails
+          key={`${before.Index}-${after.Index}`}
+          summary={describeChange(before, after)}
+        >
           {after.Service === undefined ? null : (
             <p>
               <a href={buildServiceHref(after.Service)}>
@@ -90,7 +93,7 @@ export function KeyHistory({ name, current }: KeyHistoryProps) {
               <RestoreForm onSubmit={(message) => restore(before, message)} />
             </IfWritable>
           )}
-        </details>
+        </VersionDetails>
       ))}
       {fetched === undefined ? (
         <p class="empty">{error || t("loading")}</p>

@@ -7,6 +7,7 @@ import { useFetched } from "../../live.ts";
 import { formatNumber, t } from "../../text.ts";
 import { encodeKey } from "./paths.tsx";
 import { ValueDiff } from "./value-diff.tsx";
+import { VersionDetails } from "./version-details.tsx";
 import { describeWrite, MessageField, type WriteStamp } from "./writer.tsx";
 
 interface Summary extends WriteStamp {
@@ -112,10 +113,9 @@ function KeyDifference({
   const action = Before === null ? "willBeDeleted" : write;
   const conflict = isPartial ? "writtenAgain" : "writtenAgainBlocks";
   return (
-    <details class="version">
-      <summary>{`${getKey(row)} · ${t(Superseded ? conflict : action)}`}</summary>
+    <VersionDetails summary={`${getKey(row)} · ${t(Superseded ? conflict : action)}`}>
       <ValueDiff before={Current?.Value} after={Before?.Value} />
-    </details>
+    </VersionDetails>
   );
 }
 

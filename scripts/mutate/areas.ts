@@ -113,6 +113,13 @@ export const AREAS: readonly Area[] = [
   },
   { name: "acl", sources: ["model/acl/"], tests: ["model/acl/", "server/access/token"] },
   { name: "discovery", sources: ["agent/discovery/"], tests: ["agent/discovery/"] },
+  { name: "answers", sources: ["agent/answers/"], tests: ["agent/answers/"] },
+  { name: "acl-apply", sources: ["cli/consul/acl/apply/"], tests: ["cli/acl-apply"] },
+  {
+    name: "template",
+    sources: ["cli/template/*", "cli/template/inputs/"],
+    tests: ["cli/template/"],
+  },
   { name: "client", sources: ["api/client/"], tests: ["api/client/", "cli/kv-"] },
   {
     name: "planner",

@@ -120,7 +120,7 @@ export class DeliveryReceiver {
     const { name, abort } = download;
     const avoided: string[] = [];
     let reason =
-      "no reachable node has it; start a node that does, or run kvorum compose up --build";
+      "no reachable node has it; start a node that does, or pull, load or build the image and run kvorum compose up";
     for (;;) {
       abort.signal.throwIfAborted();
       using attempt = createChildAbortController(abort.signal);

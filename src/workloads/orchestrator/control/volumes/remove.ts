@@ -61,7 +61,10 @@ export function removeVolume(
       );
   }
   const use = describeVolumeUse(view, row);
-  if (use !== undefined) throw createPreconditionError(use);
+  if (use !== undefined)
+    throw createPreconditionError(
+      `${use}; first remove that with kvorum service rm, or its project with kvorum compose down`,
+    );
   if (target.includes("@")) checkNoLastCopyElsewhere(view, row);
   const warnings = checkForeignUse(describeForeignUse(view, row), force);
   deleteVolume(tx, row);

@@ -327,6 +327,12 @@ const PROBLEMS = {
     area: "workloads",
     meaning: "A volume's backup has failed, or is up to an hour late",
   },
+  "volume-missing": {
+    title: "Volume has no data",
+    area: "workloads",
+    meaning: "The data of a stopped service is [missing](volumes.md#missing-data)",
+    inspection: { command: "kvorum volume ls" },
+  },
   "volume-replaced": {
     title: "Volume has other data",
     area: "workloads",

@@ -146,6 +146,7 @@ export const PROBLEM_MESSAGES = {
     ru: "Сбой автомасштабирования",
     zh: "自动扩缩容失败",
   },
+  "volume-missing": { en: "Volume has no data", ru: "В томе нет данных", zh: "卷中没有数据" },
   "volume-replaced": {
     en: "Volume has other data",
     ru: "В томе другие данные",

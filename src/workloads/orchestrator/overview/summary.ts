@@ -34,6 +34,7 @@ import { isRepeatingFailedRun } from "./jobs.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
 import { MAX_PROBLEMS_WITH_REMEDIES } from "./limits.ts";
 import { listClosedServices } from "./load-balancers.ts";
+import { listMissingVolumes } from "./missing-volumes.ts";
 import {
   getNodeCondition,
   isDraining,
@@ -110,6 +111,7 @@ export function* summarizeWorkloads(
     ...(yield* listRouteProblems(view)),
     ...(yield* listCertificateProblems(view, now)),
     ...missed,
+    ...(yield* listMissingVolumes(view, now)),
     ...(yield* listWriterConflicts(view)),
   ]);
   return {

@@ -29,6 +29,8 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   "src/workloads/agent/tasks/file-volumes.ts": ["Volumes"],
   // Passes the check to Docker Engine, which merges it with the image's.
   "src/workloads/agent/tasks/docker/container.ts": ["Healthcheck"],
+  // Sets the field of this name in Docker Engine's API, for a container that has no spec.
+  "src/workloads/agent/tasks/docker/volume-keeper.ts": ["RestartPolicy"],
   // Builds the spec of an exec session.
   "src/workloads/agent/tasks/streams/target.ts": ["ContainerSpec"],
 };

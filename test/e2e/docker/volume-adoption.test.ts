@@ -206,6 +206,10 @@ describe("volumes on three hosts", { timeout: 600_000 }, () => {
       TIMEOUT_MS,
       500,
     );
+    await until("status reports the loss while the service is stopped", async () => {
+      const status = await kvorum("status").catch(({ stdout }) => stdout);
+      return /Volume has no data.*volume twin is missing on node h2/s.test(status);
+    });
     await host(1).docker("service", "scale", "-d", "twin=1");
     await until("the service waits", async () =>
       /volume twin is missing on node h2/.test(await kvorum("why", "twin")),
@@ -311,22 +315,30 @@ describe("volumes on three hosts", { timeout: 600_000 }, () => {
         .split("\n")
         .filter((name) => name === claim || name === "twin");
     // Before API 1.42, a prune includes named volumes without being asked to.
-    const prune = () =>
+    const prune = (command = "system prune -af --volumes") =>
       node.command(
         "env",
         "DOCKER_API_VERSION=1.41",
         `DOCKER_HOST=unix://${directory}/2/s`,
         "docker",
-        "system",
-        "prune",
-        "-af",
-        "--volumes",
+        ...command.split(" "),
       );
     await kubectl("delete", "pod", "keeper");
     await kvorum("node", "update", "--availability=drain", "h2");
     for (const name of [claim, "twin"]) await waitForKeeper(name);
     await prune();
     assert.deepEqual(await listExisting(), [claim, "twin"]);
+
+    await node.kill();
+    await node.boot();
+    await node.startEngine();
+    await prune();
+    assert.deepEqual(await listExisting(), [claim, "twin"], "after a power cut, without an agent");
+    await node.engine("stop", ...(await node.engine("ps", "-q")).split("\n"));
+    await prune("volume prune -f");
+    assert.deepEqual(await listExisting(), [claim, "twin"], "with all containers stopped");
+    await node.startAgent();
+    for (const name of [claim, "twin"]) await waitForKeeper(name);
 
     await kubectl("delete", "pvc", "data");
     await until(

@@ -88,7 +88,7 @@ it("copies no empty volume if a move's source is deleted as its worker is create
     },
   ));
 
-it("keeps a protected volume mounted throughout a crash loop, and releases it later [slow]", () =>
+it("keeps a volume mounted while its task runs, and throughout a crash loop [slow]", () =>
   runScenario(
     { seed: 1, servers: 1, clients: 0, featureNames: ["workloads", "engine"] },
     async (world, _api, modules) => {
@@ -108,7 +108,6 @@ it("keeps a protected volume mounted throughout a crash loop, and releases it la
         findTask()?.exit(1);
         samples.push(isProtected());
       }
-      assert.deepEqual(samples.slice(-2), [true, true]);
-      await expectWithin(world, 2 * DEADLINE_MS, () => !isProtected());
+      assert.deepEqual(samples, Array(6).fill(true));
     },
   ));

@@ -6,7 +6,7 @@ export const LABEL_TASK_ID = `${PREFIX}.task.id`;
 export const LABEL_NETWORK = "io.kvorum.network.id";
 /** Label that marks a sandbox container. */
 export const LABEL_SANDBOX = "io.kvorum.sandbox";
-/** Label that marks the container that protects idle volumes. */
+/** Label that marks the container that protects volumes. Its value identifies the agent. */
 export const LABEL_VOLUME_KEEPER = "io.kvorum.volume-keeper";
 /** Label on a container of a supervised task, holding its name within the task. */
 export const LABEL_CONTAINER = "io.kvorum.container";

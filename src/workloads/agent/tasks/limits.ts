@@ -198,7 +198,5 @@ export const UNHEALTHY_REVIEW_INTERVAL_MS = 2_000;
 
 /** Delay before idle volumes are protected, so that a quick restart needs no extra container. */
 export const VOLUME_KEEPER_DELAY_MS = 1_000;
-/** A protected volume is released once a task has used it this long, so not during a crash loop. */
-export const VOLUME_KEEPER_RELEASE_MS = 60_000;
-/** Retry delay after the container that protects idle volumes fails to start. */
+/** Retry delay after the container that protects volumes fails to start. */
 export const VOLUME_KEEPER_RETRY_MS = 15_000;

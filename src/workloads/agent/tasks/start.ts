@@ -98,7 +98,7 @@ export interface TaskRunnerOptions {
    * The Docker Engine address in `DOCKER_HOST` format, or `undefined` if this node has no engine.
    */
   readonly engine: string | undefined;
-  /** Whether a container mounts idle volumes, so that the engine does not prune them. */
+  /** Whether a container mounts the volumes, so that the engine does not prune them. */
   readonly protectsIdleVolumes?: boolean;
   /** If omitted, containers on an overlay network can reach only those on the same node. */
   readonly sharedNetworks?: OverlayNetworkProvider | undefined;
@@ -416,8 +416,10 @@ function connectEngine(
     jobs: platform.jobs,
     onTraits: options.onEngineTraits,
   });
+  const owner = resolve(directory);
   const keeper = new VolumeKeeper(scope, {
     ...deps,
+    owner,
     isEnabled,
     random,
     job: monitor.addJob("volume protection"),
@@ -426,7 +428,7 @@ function connectEngine(
     keeper,
     engine,
     monitor,
-    orphanCleaner: new OrphanedContainerCleaner({ ...deps, owner: resolve(directory), platform }),
+    orphanCleaner: new OrphanedContainerCleaner({ ...deps, owner, platform }),
     inventory: new VolumeInventoryReporter(scope, {
       ...deps,
       port,

@@ -21,7 +21,7 @@ describe("node update --availability drain", () => {
       { name: "/srv", nodeId: "n2", state: "in-use", spec: { HostPath: "/srv" } },
     ];
     const { code, err } = await drainNode({ answer: JSON.stringify({ volumes }) });
-    assert.match(err, /drained node: data\. .*docker volume prune.*--move-volumes/);
+    assert.match(err, /drained node: data\. To move them.*--move-volumes/);
     assert.equal(code, 0);
   });
 

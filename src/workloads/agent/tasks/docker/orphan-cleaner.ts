@@ -8,7 +8,7 @@ import { LABEL_NODE_ID } from "../labels.ts";
 import { getObjectField, isPooledSandbox } from "./container-state.ts";
 import { removeContainer } from "./operations.ts";
 import { findTaskId } from "./ownership.ts";
-import { isVolumeKeeper } from "./volume-keeper.ts";
+import { getKeeperOwner, isVolumeKeeper } from "./volume-keeper.ts";
 
 export interface OrphanedContainerCleanerOptions {
   readonly engine: DockerClient;
@@ -29,7 +29,8 @@ export interface OrphanedContainerCleanerOptions {
  * Several agents may share one Docker Engine, so each agent must know which node IDs were its own.
  * Container labels cannot store the owner, because they must match Swarm's. The agent therefore
  * records its node IDs on the tmpfs that holds task secrets. A reboot erases these records, which
- * is harmless because it also stops the containers.
+ * is harmless because it also stops the containers. A volume keeper starts again, so its label
+ * names its owner.
  */
 export class OrphanedContainerCleaner {
   readonly #options: OrphanedContainerCleanerOptions;
@@ -72,6 +73,9 @@ export class OrphanedContainerCleaner {
     const path = withFilters("/containers/json?all=1", { label: [LABEL_NODE_ID] });
     const containers = await engine.list(path);
     await this.recordOwner();
+    for (const container of containers)
+      if (getKeeperOwner(container) === owner && getNodeId(container) !== nodeId)
+        await this.#remove(container);
     for (const previousId of new Set(containers.map(getNodeId))) {
       if (previousId === nodeId || !isSwarmId(previousId)) continue;
       const directory = await this.#getNodeDirectory(previousId);

@@ -1,4 +1,8 @@
-import { type DockerClient, requireExistingVolume } from "../../../../lib/docker-client/index.ts";
+import {
+  type DockerClient,
+  requireExistingVolume,
+  withFilters,
+} from "../../../../lib/docker-client/index.ts";
 import type { Clock, Job, Logger, RandomSource } from "../../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../../../lib/util/async/coalesce-runs.ts";
@@ -13,11 +17,7 @@ import {
 } from "../../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID, LABEL_TASK_ID, LABEL_VOLUME_KEEPER } from "../labels.ts";
-import {
-  VOLUME_KEEPER_DELAY_MS,
-  VOLUME_KEEPER_RELEASE_MS,
-  VOLUME_KEEPER_RETRY_MS,
-} from "../limits.ts";
+import { VOLUME_KEEPER_DELAY_MS, VOLUME_KEEPER_RETRY_MS } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 import { createContainer, removeContainer } from "./operations.ts";
 import { buildBaseSandboxConfig, ensureSandboxImage, removeSandboxImage } from "./sandboxes.ts";
@@ -28,6 +28,8 @@ interface VolumeKeeperOptions {
   readonly isEnabled: boolean;
   readonly engine: DockerClient;
   readonly nodeId: string;
+  /** The absolute path of the agent's task directory, which identifies the agent on this host. */
+  readonly owner: string;
   readonly clock: Clock;
   readonly job: Job;
   readonly random: RandomSource;
@@ -35,8 +37,9 @@ interface VolumeKeeperOptions {
 }
 
 /**
- * Protects the volumes of stopped workloads from `docker volume prune` by mounting them in one
- * container. That container must run, because `docker system prune` removes stopped ones first.
+ * Protects the node's volumes from `docker volume prune` by mounting them in one container. That
+ * container must run, because `docker system prune` removes stopped ones first. It also mounts the
+ * volumes of running tasks, and starts with the engine, because a reboot stops those tasks.
  */
 export class VolumeKeeper {
   readonly #options: VolumeKeeperOptions;
@@ -55,15 +58,11 @@ export class VolumeKeeper {
       .catch((error: unknown) => this.#handleFailure(error)),
   );
   #timer: Disposable | undefined;
-  /** The protected volumes that are in use again, and since when. */
-  #usedSince = new Map<string, number>();
-  #releaseTimer: Disposable | undefined;
 
   constructor(scope: Scope, options: VolumeKeeperOptions) {
     this.#options = options;
     this.#signal = scope.signal;
     scope.defer(() => this.#timer?.[Symbol.dispose]());
-    scope.defer(() => this.#releaseTimer?.[Symbol.dispose]());
   }
 
   /** Records the node's volumes. Those that are no longer needed are released at once. */
@@ -113,7 +112,7 @@ export class VolumeKeeper {
       return;
     }
     const level = isTransient(error) ? "debug" : "warn";
-    this.#options.logger[level]("Cannot protect idle volumes from docker volume prune; retrying", {
+    this.#options.logger[level]("Cannot protect volumes from docker volume prune; retrying", {
       error,
     });
     // The failed container's own events must not cause a tight loop.
@@ -128,14 +127,16 @@ export class VolumeKeeper {
     const needed = new Set(names);
     for (const name of this.#released) needed.delete(name);
     if (needed.size === 0 && !this.#mayHaveContainer) return;
-    const containers = await this.#listContainers();
-    const keepers = containers.filter(isVolumeKeeper);
-    const inUse = this.#omitRecentlyIdle(listVolumesInUse(containers), keepers);
-    const idle = await this.#filterExisting([...needed].filter((name) => !inUse.has(name)));
-    const current = keepers.find((one) => isRunning(one) && deepEqual(listVolumeNames(one), idle));
-    this.#mayHaveContainer = keepers.length + idle.length > 0;
+    const keepers = await this.#listKeepers();
+    const existing = await this.#filterExisting([...needed]);
+    const isCurrent = (keeper: JsonObject): boolean =>
+      isRunning(keeper) &&
+      getKeeperOwner(keeper) === this.#options.owner &&
+      deepEqual(listVolumeNames(keeper), existing);
+    const current = keepers.find(isCurrent);
+    this.#mayHaveContainer = keepers.length + existing.length > 0;
     try {
-      if (current === undefined && idle.length > 0) await this.#start(idle);
+      if (current === undefined && existing.length > 0) await this.#start(existing);
     } catch (error) {
       // On a full disk no container starts, and removing a volume must still be possible.
       const blocksRemoval = (one: JsonObject): boolean =>
@@ -146,29 +147,11 @@ export class VolumeKeeper {
     await this.#remove(keepers.filter((one) => one !== current));
   }
 
-  /** Omits the protected volumes whose tasks may yet crash, and schedules their release. */
-  #omitRecentlyIdle(
-    inUse: ReadonlySet<string>,
-    keepers: readonly JsonObject[],
-  ): ReadonlySet<string> {
-    const { clock } = this.#options;
-    const now = clock.now();
-    const recent = keepers
-      .flatMap(listVolumeNames)
-      .map((name) => [name, this.#usedSince.get(name) ?? now] as const)
-      .filter(([name, since]) => inUse.has(name) && now - since < VOLUME_KEEPER_RELEASE_MS);
-    this.#usedSince = new Map(recent);
-    this.#releaseTimer?.[Symbol.dispose]();
-    if (recent.length > 0 && !this.#signal.aborted)
-      this.#releaseTimer = clock.after(VOLUME_KEEPER_RELEASE_MS, () => this.scheduleSync());
-    return new Set([...inUse].filter((name) => !this.#usedSince.has(name)));
-  }
-
-  async #listContainers(): Promise<readonly JsonObject[]> {
+  async #listKeepers(): Promise<readonly JsonObject[]> {
     const { engine, nodeId } = this.#options;
-    const filters = encodeURIComponent(JSON.stringify({ label: [`${LABEL_NODE_ID}=${nodeId}`] }));
-    const path = `/containers/json?all=1&filters=${filters}`;
-    return await engine.list(path, { signal: this.#signal });
+    const label = [`${LABEL_NODE_ID}=${nodeId}`, LABEL_VOLUME_KEEPER];
+    const path = withFilters("/containers/json?all=1", { label });
+    return (await engine.list(path, { signal: this.#signal })).filter(isVolumeKeeper);
   }
 
   async #filterExisting(names: readonly string[]): Promise<readonly string[]> {
@@ -185,11 +168,11 @@ export class VolumeKeeper {
   }
 
   async #start(names: readonly string[]): Promise<void> {
-    const { engine, nodeId, random } = this.#options;
+    const { engine, random } = this.#options;
     await ensureSandboxImage(engine);
     this.#hasUsedImage = true;
     const name = `kvorum-volume-keeper-${generateSwarmId(random)}`;
-    const body = buildKeeperConfig(nodeId, names);
+    const body = buildKeeperConfig(this.#options, names);
     await createContainer(engine, { name, body, endpoints: [], signal: this.#signal });
     await engine.request({ method: "POST", path: `/containers/${name}/start` });
   }
@@ -206,22 +189,17 @@ export function isVolumeKeeper(container: JsonObject): boolean {
   return LABEL_VOLUME_KEEPER in labels && !(LABEL_TASK_ID in labels);
 }
 
+/** Returns the `owner` of the agent that has created a keeper. Other containers have none. */
+export function getKeeperOwner(container: JsonObject): unknown {
+  return isVolumeKeeper(container)
+    ? getObjectField(container, "Labels")[LABEL_VOLUME_KEEPER]
+    : undefined;
+}
+
 function isNeededOnNode(row: VolumeRow, nodeId: string): boolean {
   const isReleased =
     row.removing === true || row.data === "removable" || row.previousClaim !== undefined;
   return row.binding?.nodeId === nodeId && !isReleased && isEngineManagedVolume(row);
-}
-
-/** Returns the volumes of running tasks, and of tasks that are about to be their first users. */
-function listVolumesInUse(containers: readonly JsonObject[]): ReadonlySet<string> {
-  const isNew = (one: JsonObject): boolean => one["State"] === "created" && !isVolumeKeeper(one);
-  const usedBefore = new Set(containers.filter((one) => !isNew(one)).flatMap(listVolumeNames));
-  const starting = containers.filter(isNew).flatMap(listVolumeNames);
-  const running = containers.filter((one) => isRunning(one) && !isVolumeKeeper(one));
-  return new Set([
-    ...running.flatMap(listVolumeNames),
-    ...starting.filter((name) => !usedBefore.has(name)),
-  ]);
 }
 
 function isRunning({ State }: JsonObject): boolean {
@@ -234,15 +212,18 @@ function listVolumeNames(container: JsonObject): readonly string[] {
     .sort();
 }
 
-function buildKeeperConfig(nodeId: string, names: readonly string[]): JsonObject {
+function buildKeeperConfig(
+  { nodeId, owner }: VolumeKeeperOptions,
+  names: readonly string[],
+): JsonObject {
   const base = buildBaseSandboxConfig(nodeId);
   return {
     ...base,
-    Labels: { [LABEL_NODE_ID]: nodeId, [LABEL_VOLUME_KEEPER]: "" },
+    Labels: { [LABEL_NODE_ID]: nodeId, [LABEL_VOLUME_KEEPER]: owner },
     HostConfig: {
       ...getObjectField(base, "HostConfig"),
       NetworkMode: "none",
-      AutoRemove: true,
+      RestartPolicy: { Name: "always" },
       Mounts: names.map((Source, index) =>
         requireExistingVolume({
           Type: "volume",

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { it } from "node:test";
 import {
   getGoStructName,
   readGoInteger,
@@ -11,7 +11,7 @@ import {
 const ROOT = { struct: "", path: "" };
 const stringDecoder = { zero: "", read: readGoString };
 
-test("accepts an integer type's minimum and maximum, and rejects values just outside that range", () => {
+it("accepts an integer type's minimum and maximum, and rejects values just outside that range", () => {
   for (const [range, min, max] of [
     ["safe", 1n - 2n ** 53n, 2n ** 53n - 1n],
     ["int64", -(2n ** 63n), 2n ** 63n - 1n],
@@ -27,7 +27,7 @@ test("accepts an integer type's minimum and maximum, and rejects values just out
   }
 });
 
-test("names the struct and the field path when an element has the wrong type", () => {
+it("names the struct and the field path when an element has the wrong type", () => {
   const location = { struct: getGoStructName("api.Service"), path: "Service.Tags" };
   assert.throws(() => readGoSlice([1], location, stringDecoder, "[]string"), {
     message:
@@ -35,7 +35,7 @@ test("names the struct and the field path when an element has the wrong type", (
   });
 });
 
-test("decodes null elements of slices and maps to the zero value", () => {
+it("decodes null elements of slices and maps to the zero value", () => {
   assert.deepEqual(readGoSlice([null, "a"], ROOT, stringDecoder, "[]string"), ["", "a"]);
   const entries = readGoMapEntries({ a: null }, ROOT, stringDecoder, "map[string]string");
   assert.deepEqual(entries, [["a", ""]]);

@@ -1,11 +1,7 @@
-import {
-  type ClusterProblem,
-  explain,
-  joinExplanations,
-  toProblemText,
-} from "../../../model/index.ts";
+import { type ClusterProblem, explain, toProblemText } from "../../../model/index.ts";
 import {
   formatVolumeReference,
+  getVolumeDisplayName,
   isAbsentFromNode,
   isTransferActive,
   isVolumeHeld,
@@ -32,18 +28,18 @@ export function* listMissingVolumes(
     const isStopped = services.every(({ id }) => view.tasksOfService(id).every(isTaskTerminal));
     if (services.length === 0 || !isStopped) continue;
     const volume = formatVolumeReference(row);
+    const name = getVolumeDisplayName(row);
     const hostname = row.binding?.hostname ?? "";
-    const explanation = joinExplanations([
-      explain("volume-data-missing", { volume, node: hostname }),
-      explain("fix-restore-if-backed-up", { command: `kvorum volume restore ${volume}` }),
-      explain("fix-empty-volume", { command: `kvorum volume adopt --empty ${volume}` }),
-    ]);
     problems.push({
       Code: "volume-missing",
       Severity: "critical",
       Service: "",
       Node: hostname,
-      ...toProblemText(explanation),
+      ...toProblemText(explain("volume-data-missing", { volume: name, node: hostname })),
+      Remedies: [
+        explain("fix-restore-if-backed-up", { command: `kvorum volume restore ${volume}` }),
+        explain("fix-empty-volume", { command: `kvorum volume adopt --empty ${volume}` }),
+      ],
       Count: 1,
       Volume: volume,
     });

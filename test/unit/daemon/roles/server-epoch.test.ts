@@ -144,6 +144,12 @@ describe("the epoch check of a server that uses its log", () => {
     assert.deepEqual(actions, ["restart"]);
   });
 
+  it("accepts a recovery from a known server although another one is unknown", async () => {
+    const known = { ...RECOVERED_LEADER, lineage: CONTAINING };
+    const { actions } = await checkEpochs([known, { epoch: "c.0", isStranger: true }]);
+    assert.deepEqual(actions, ["restart"]);
+  });
+
   it("records the other voters, and lists those that are not running", async () => {
     const { record, absent } = await checkEpochs([{ epoch: OWN_EPOCH }]);
     assert.deepEqual([record.peers, absent], [["peer0", "peer1"], ["peer1"]]);

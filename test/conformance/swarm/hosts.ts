@@ -68,7 +68,9 @@ export class Hosts {
         namespace,
         directory: join(this.directory, name),
         engineCommand,
-        agentFlags: [],
+        // Swarm has no volume keeper. It starts a moment after a task, so lists of containers would
+        // differ from the recordings only sometimes.
+        agentFlags: ["-hcl=protect_idle_volumes = false"],
       });
     });
     mkdirSync(this.cliDirectory);

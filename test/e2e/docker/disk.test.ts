@@ -133,8 +133,8 @@ describe("a node with a small disk", { timeout: 600_000 }, () => {
       await on.docker("service", "rm", "user", "gone");
       const db = await findContainer(on, "db", "--filter=ancestor=base:1");
       await until(
-        "one container is left",
-        async () => (await on.engine("ps", "-aq")) === db,
+        "one task's container is left",
+        async () => (await on.engine("ps", "-aq", "--filter=is-task=true")) === db,
         WAIT_MS,
       );
 

@@ -12,6 +12,10 @@ import { createFakeBackend, startRpc, testNodeId } from "../../cluster/rpc/helpe
 const ALIVE_MS = 500;
 const ignore = (): void => undefined;
 const triggerBug = async (): Promise<never> => {
+  setTimeout(() => {
+    process.stdout.write("still alive");
+    process.exit();
+  }, ALIVE_MS);
   assert(false, "two and two are five");
   throw new Error("not reached");
 };
@@ -42,7 +46,3 @@ const CONTEXTS: Readonly<Record<string, () => unknown>> = {
 };
 
 await CONTEXTS[process.argv[2] ?? ""]?.();
-setTimeout(() => {
-  process.stdout.write("still alive");
-  process.exit();
-}, ALIVE_MS);

@@ -134,7 +134,8 @@ describe("a node with a small disk", { timeout: 600_000 }, () => {
       const db = await findContainer(on, "db", "--filter=ancestor=base:1");
       await until(
         "one task's container is left",
-        async () => (await on.engine("ps", "-aq", "--filter=is-task=true")) === db,
+        async () =>
+          (await on.engine("ps", "-aq", "--filter=label=com.docker.swarm.task.id")) === db,
         WAIT_MS,
       );
 

@@ -35,6 +35,8 @@ class KeptAnswersRun implements FeatureRun {
   readonly #api: Api;
   /** The service's index on each server that knew a leader, over time. */
   readonly #samples: { readonly ms: number; readonly name: string; readonly index: number }[] = [];
+  /** The service's index on each server that knew no leader at the last sample. */
+  readonly #leaderless = new Map<string, number>();
   /** The highest index that each run of an agent has shown. */
   readonly #shown = new WeakMap<AgentRun, number>();
   #readerToken: string | undefined;
@@ -97,9 +99,13 @@ class KeptAnswersRun implements FeatureRun {
   #sample(): void {
     const { agents, scheduler } = this.#world;
     for (const { server, name } of agents) {
-      if (server?.raft.status().leader === undefined) continue;
+      const previous = this.#leaderless.get(name);
+      this.#leaderless.delete(name);
+      if (server === undefined) continue;
       const { index } = server.state.health.serviceNodes(SERVICE);
-      this.#samples.push({ ms: scheduler.now, name, index });
+      if (server.raft.status().leader === undefined) this.#leaderless.set(name, index);
+      // A new leader can answer waiting reads, and then commit writes, between two samples.
+      else this.#samples.push({ ms: scheduler.now, name, index: previous ?? index });
     }
   }
 

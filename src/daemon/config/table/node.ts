@@ -242,7 +242,7 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
   ),
   boolSetting(
     "protect_idle_volumes",
-    "Keeps `docker volume prune` and `docker volume rm` from deleting the volumes of drained, stopped and scaled-down workloads, by mounting them in one idle container.",
+    "Keeps `docker volume prune` and `docker volume rm` from deleting the volumes of stopped workloads, by mounting all volumes in one idle container.",
     { own: true, default: true },
   ),
   boolSetting(

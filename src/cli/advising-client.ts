@@ -72,7 +72,7 @@ export class AdvisingClient extends Client {
     if (this.isAnonymous && isHiddenResult(error)) this.#advise(NO_TOKEN_ADVICE);
   }
 
-  /** Withdraws the advice so far, and gives none for requests that are in flight or sent later. */
+  /** Clears the hint for a failed command, and sets none for pending or later requests. */
   stopAdvising(): void {
     this.#advise(undefined);
     this.#isAdvising = false;

@@ -2,8 +2,8 @@
 export const SENDING_AGENT = Symbol("sending agent");
 
 /**
- * The key under which a caller notes in the options that it caches results itself. It is never
- * encoded, so only a server in the caller's process sees it.
+ * A read option that bypasses the server's read cache, for a caller that caches results itself. It
+ * is never encoded, so only a server in the caller's process sees it.
  */
 export const HAS_OWN_CACHE = Symbol("has own cache");
 

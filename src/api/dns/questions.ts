@@ -179,7 +179,7 @@ function buildReadOptions(
     maxWaitMs: 0,
     filter: "",
     tracking,
-    // Without `allow_stale`, lookups bypass the store of answers.
+    // The agent caches only stale lookups. The others still need the server's read cache.
     [HAS_OWN_CACHE]: allowStale,
   };
 }

@@ -127,7 +127,7 @@ export interface EngineSettings {
   readonly isStoreOnly: boolean;
   /** Whether pods have log files even if no task on this node collects them. */
   readonly podLogFiles: boolean;
-  /** Whether a container mounts the volumes, so that the engine does not prune them. */
+  /** Whether an idle container mounts the node's volumes, so that Docker cannot prune them. */
   readonly protectsIdleVolumes: boolean;
   /** Selects whether the agent or the kernel forwards connections from published ports to tasks. */
   readonly publishPath: "auto" | "agent" | "kernel";

@@ -48,7 +48,7 @@ describe("CatalogReadCache", () => {
     assert.notEqual(of("web")(), first);
   });
 
-  it("keeps other results however much a caller with its own cache reads", () => {
+  it("evicts no entry for reads that bypass the cache", () => {
     const { of } = setUp();
     const first = of("web")();
     const options = { ...READ, [HAS_OWN_CACHE]: true };

@@ -98,7 +98,7 @@ export interface TaskRunnerOptions {
    * The Docker Engine address in `DOCKER_HOST` format, or `undefined` if this node has no engine.
    */
   readonly engine: string | undefined;
-  /** Whether a container mounts the volumes, so that the engine does not prune them. */
+  /** Whether an idle container mounts the node's volumes, so that Docker cannot prune them. */
   readonly protectsIdleVolumes?: boolean;
   /** If omitted, containers on an overlay network can reach only those on the same node. */
   readonly sharedNetworks?: OverlayNetworkProvider | undefined;

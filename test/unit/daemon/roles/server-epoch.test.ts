@@ -144,7 +144,7 @@ describe("the epoch check of a server that uses its log", () => {
     assert.deepEqual(actions, ["restart"]);
   });
 
-  it("accepts a recovery from a known server although another one is unknown", async () => {
+  it("restarts after a known peer's recovery, even if an unknown server also responds", async () => {
     const known = { ...RECOVERED_LEADER, lineage: CONTAINING };
     const { actions } = await checkEpochs([known, { epoch: "c.0", isStranger: true }]);
     assert.deepEqual(actions, ["restart"]);

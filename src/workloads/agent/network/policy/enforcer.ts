@@ -286,7 +286,7 @@ export class NetworkPolicyEnforcer {
 
   async #writeIpv6Rules(gateway: GatewayState | undefined, verify: boolean): Promise<boolean> {
     const rules = gateway ? buildIpv6Rules(this.#isolations, gateway) : EMPTY_IPTABLES_RULE_SET;
-    // A kernel without IPv6 has no such clients, and ip6tables fails on it.
+    // ip6tables fails on a kernel without IPv6, where no IPv6 client can connect anyway.
     if (rules.hooks.length > 0 && !(await this.#options.files.read(IPV6_INTERFACES_PATH)))
       return false;
     return await this.#firewalls.ipv6.apply(rules, verify);

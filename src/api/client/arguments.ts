@@ -42,6 +42,20 @@ export function requirePrefix(prefix: string): string {
   return requireName("prefix", prefix, "For all keys, use /");
 }
 
+/**
+ * Throws `BadRequestError` unless a recursive deletion has both the prefix `/` and the option `all`,
+ * or neither. An empty variable before a slash would otherwise select all keys.
+ */
+export function requireConfirmedRoot(prefix: string, all: unknown): void {
+  const isRoot = /^\/+$/.test(prefix);
+  if (isRoot && all !== true)
+    throw new BadRequestError(
+      "The prefix / selects all keys, and may be left from an empty variable. If you mean all keys, set all: true",
+    );
+  if (!isRoot && all === true)
+    throw new BadRequestError("The option all needs recurse and the prefix /. Omit it");
+}
+
 /** Emits a process warning, unless the same one was emitted before. */
 export function warnOnce(message: string): void {
   if (emittedWarnings.has(message) || emittedWarnings.size >= MAX_WARNINGS) return;

@@ -8,7 +8,7 @@ import {
   writeJson,
 } from "../../lib/util/json.ts";
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
-import { rejectUnknownFields, requirePrefix } from "./arguments.ts";
+import { rejectUnknownFields, requireConfirmedRoot, requirePrefix } from "./arguments.ts";
 import type { CallOptions, Client, Query } from "./client.ts";
 import { isTransient, StatusError } from "./errors.ts";
 import {
@@ -351,12 +351,13 @@ export class HistoryClient {
     }));
   }
 
-  /** Deletes the history of a key, or with `recurse`, of all keys under a prefix. */
+  /** Deletes the history of a key, or of a prefix with `recurse`. `/` needs `all`. */
   async purge(
     key: string,
-    options: HistoryWriteOptions & { recurse?: boolean } = {},
+    options: HistoryWriteOptions & { recurse?: boolean; all?: boolean } = {},
   ): Promise<void> {
-    checkWrite("purge", key, options, ["recurse", "message"]);
+    checkWrite("purge", key, options, ["recurse", "all", "message"]);
+    requireConfirmedRoot(options.recurse ? key : "", options.all);
     const call = withQuery(options, { recurse: options.recurse });
     await this.#send("DELETE", buildPath("versions", key), call);
   }

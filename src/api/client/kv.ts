@@ -3,7 +3,13 @@ import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { asString, isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
-import { rejectEmptyFields, rejectUnknownFields, requireName, requirePrefix } from "./arguments.ts";
+import {
+  rejectEmptyFields,
+  rejectUnknownFields,
+  requireConfirmedRoot,
+  requireName,
+  requirePrefix,
+} from "./arguments.ts";
 import {
   type Answer,
   type CallOptions,
@@ -82,7 +88,7 @@ const WRITE_FIELDS = {
     query: ["flags", "acquire", "release", "expiresAfter", "expires-after", "dc", "token"],
     options: ["expiresAfter"],
   },
-  delete: { query: ["recurse", "dc", "token"], options: [] },
+  delete: { query: ["recurse", "all", "dc", "token"], options: [] },
 } as const;
 
 /** Client for the KV API. Methods throw `TransportError` or `StatusError`. */
@@ -194,7 +200,7 @@ export class KvClient {
     return parseWriteResponse(await callExpiryRoute(this.#client, "PUT", path, request));
   }
 
-  /** Deletes a key, or a prefix with `recurse`: `/` for all keys. Returns false if `cas` failed. */
+  /** Deletes a key, or a prefix with `recurse`. `/` needs `all`. Returns false if `cas` failed. */
   async delete(key: string, query: Query = {}, options: KvWriteOptions = {}): Promise<boolean> {
     return (await this.deleteIndexed(key, query, options)).value;
   }
@@ -206,8 +212,10 @@ export class KvClient {
     options: KvWriteOptions = {},
   ): Promise<Indexed<boolean>> {
     const request = this.#buildWriteOptions("delete", query, options);
-    if (request.query?.["recurse"]) requirePrefix(key);
+    const isRecursive = request.query?.["recurse"];
+    if (isRecursive) requirePrefix(key);
     else requireName("key", key);
+    requireConfirmedRoot(isRecursive ? key : "", query["all"]);
     return parseWriteResponse(await this.#client.ask("DELETE", buildKvUrlPath(key), request));
   }
 
@@ -226,6 +234,7 @@ export class KvClient {
       timeoutMs,
       datacenter,
       recurse,
+      all: _all,
       expiresAfter,
       idempotencyKey,
       message,

@@ -46,7 +46,7 @@ export const kvDeleteCommand: Command = {
         ? `Error! Did not delete key ${key}`
         : `Error deleting key ${key}`;
     return withApiClient({ flags, terminal, errorPrefix: error }, async (client) => {
-      const query = { recurse, ...(cas ? { cas: index } : {}) };
+      const query = { recurse, all: flags.bool("all"), ...(cas ? { cas: index } : {}) };
       const done = await new KvClient(client).delete(key || "/", query, {
         ...getIdempotencyOptions(flags),
         ...getMessageOptions(flags),

@@ -131,7 +131,11 @@ export const kvPurgeHistoryCommand: Command = {
       const recurse = isPrefix(key, flags);
       const [latest] = recurse ? [] : await history.versions(key, { limit: 1 });
       // Other servers may remember more than the leader, so the purge runs in any case.
-      await history.purge(key || "/", { recurse, ...getMessageOptions(flags) });
+      await history.purge(key || "/", {
+        recurse,
+        all: flags.bool("all"),
+        ...getMessageOptions(flags),
+      });
       if (latest?.action === "start" || latest?.action === "purge")
         terminal.error(
           `Warning: no key named ${escapeToSingleLine(key)} had any history. To purge a prefix, end it with /`,

@@ -123,6 +123,14 @@ describe("a write of the library", () => {
           await assertRefused(name, replace(args, at, { ...arg, modifyIndex: 1 }));
   });
 
+  it("deletes under the prefix / only with the option all, which no other prefix takes", async () => {
+    for (const name of ["kv.delete", "kv.deleteIndexed", "history.purge"]) {
+      for (const root of ["/", "//"]) await assertRefused(name, [root, { recurse: true }]);
+      await assertRefused(name, ["a/", { recurse: true, all: true }]);
+      await assert.rejects(call(name, ["/", { recurse: true, all: true }]), /403/, name);
+    }
+  });
+
   it("refuses an empty name", async () => {
     for (const [name, { args, isNamed }] of Object.entries(WRITES))
       for (const empty of isNamed ? ["", undefined] : [])

@@ -78,7 +78,6 @@ export async function writeCustomObject(
     validator.validate({ value, before: stored, schema, check }),
     "custom object validation",
   );
-  admission.warnings.push(...validator.warnings);
   if (check.errors.length > 0) throw createInvalidObjectError(target, check.errors, names.kind);
   await admission.validate(object);
   const storage = versions.find((each) => each.storage) ?? version;

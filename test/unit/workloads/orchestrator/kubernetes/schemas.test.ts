@@ -15,15 +15,12 @@ import { ValueValidator } from "../../../../../src/workloads/orchestrator/kubern
 import { FieldErrorCollector } from "../../../../../src/workloads/orchestrator/kubernetes/registry/validation/checker.ts";
 import { INVALID_SCHEMAS, VALUE_CASES } from "../../../../support/kubernetes-validation.ts";
 
-/** Returns the errors and warnings for a value. */
+/** Returns the errors for a value. */
 function validate(schema: object, value: unknown, before?: unknown): string {
   const check = new FieldErrorCollector("x");
   const validator = new ValueValidator(schema);
   Array.from(validator.validate({ value, before, schema, check }));
-  return [
-    ...check.errors.map(({ field, message }) => `${field}: ${message}`),
-    ...validator.warnings,
-  ].join("; ");
+  return check.errors.map(({ field, message }) => `${field}: ${message}`).join("; ");
 }
 
 function evaluate(expression: string, self: unknown, schema?: JsonSchema): unknown {
@@ -175,13 +172,36 @@ describe("the schema of a custom resource", () => {
     );
   });
 
-  it("warns about a rule that cannot be evaluated, in the definition and for each value", () => {
+  it("is accepted with a rule that cannot be evaluated, and refuses the new values under it", () => {
     const schema = { type: "object", ...withRule("semver('1.0.0').major() == 1") };
     const [validator, check] = [new StructureValidator(), new FieldErrorCollector()];
     Array.from(validator.validate(schema, check));
     assert.deepEqual(check.errors, []);
-    for (const text of [validator.warnings.join(), validate(schema, {})])
-      assert.match(text, /cannot evaluate this rule, so it is not enforced .*semver/);
+    assert.match(validator.warnings.join(), /cannot evaluate this rule .*semver/);
+    assert.match(validate(schema, {}), /^x: Forbidden: Kvorum cannot evaluate this rule .*semver/);
+    assert.equal(validate(schema, {}, {}), "");
+    assert.equal(validate({ type: "object", properties: { unused: schema } }, {}), "");
+  });
+
+  it("can have rules about IP addresses, ranges and the formats of names", () => {
+    for (const rule of [
+      "ip('10.0.0.1').family() == 4 && ip('::1').family() == 6",
+      "ip('2001:DB8:0::1') == ip('2001:db8::1') && ip('10.0.0.1') != ip('10.0.0.2')",
+      "ip.isCanonical('2001:db8::1') && !ip.isCanonical('2001:DB8::1')",
+      "ip('0.0.0.0').isUnspecified() && !ip('0.0.0.1').isUnspecified() && ip('::1').isLoopback()",
+      "ip('fe80::1').isLinkLocalUnicast() && ip('224.0.0.5').isLinkLocalMulticast()",
+      "ip('192.168.0.1').isGlobalUnicast() && !ip('255.255.255.255').isGlobalUnicast()",
+      "cidr(self).containsIP('10.1.2.3') && !cidr(self).containsIP(ip('10.2.0.0'))",
+      "!cidr(self).containsIP('::1') && cidr('::/0').containsCIDR(cidr('fd00::/8'))",
+      "cidr(self).containsCIDR('10.1.2.0/24') && !cidr(self).containsCIDR('10.1.0.0/15')",
+      "cidr(self).prefixLength() == 16 && string(cidr(self).ip()) == '10.1.0.1'",
+      "cidr(self) != cidr(self).masked() && string(cidr(self).masked()) == '10.1.0.0/16'",
+      "['10.0.0.1'].all(ip, ip.startsWith('10.')) && ['a'].all(format, format.size() == 1)",
+      "!format.dns1123Label().validate('a-b').hasValue()",
+      "format.dns1123Subdomain().validate('A').value().size() == 1",
+    ])
+      assert.equal(evaluate(rule, "10.1.0.1/16"), true, rule);
+    assert.match(String(evaluate("ip(self).family()", "010.0.0.1")), /is not an IP address/);
   });
 
   it("must be structural, with valid patterns and defaults", () => {

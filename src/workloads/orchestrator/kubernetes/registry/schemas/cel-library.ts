@@ -1,15 +1,36 @@
-import type { Environment } from "@marcbachmann/cel-js";
+import { type Environment, Optional } from "@marcbachmann/cel-js";
 import { parseQuantity } from "../../../../../model/kubernetes/index.ts";
 import { MAX_EXPRESSION_COST, MAX_MATCH_STEPS } from "../limits.ts";
-import { isCidr, isIpAddress, isRequestUri } from "./formats.ts";
+import {
+  validateDnsLabel,
+  validateDnsSubdomain,
+  validateLabelValue,
+  validateQualifiedName,
+  validateServiceName,
+} from "../validation/names.ts";
+import { isRequestUri } from "./formats.ts";
 import { compilePattern } from "./patterns.ts";
 
 type Ordered = number | bigint | string;
 
 const TIME = "google.protobuf.Timestamp";
 const DURATION = "google.protobuf.Duration";
-/** Unlike the formats, CEL refuses an IPv4 address with leading zeros or in IPv6 notation. */
-const AMBIGUOUS_ADDRESS = /(^|\.)0\d+(\.|\/|$)|^::ffff:.*\./i;
+/** The formats of names, as in `format.dns1123Label()`. Each returns why a text is invalid. */
+const NAME_FORMATS = {
+  dns1123Label: validateDnsLabel,
+  dns1123Subdomain: validateDnsSubdomain,
+  dns1035Label: validateServiceName,
+  qualifiedName: validateQualifiedName,
+  labelValue: validateLabelValue,
+};
+
+class Format {
+  readonly findError: (text: string) => string | undefined;
+
+  constructor(findError: Format["findError"]) {
+    this.findError = findError;
+  }
+}
 
 class Quantity {
   readonly amount: number;
@@ -43,9 +64,12 @@ export function defineKubernetesLibrary(cel: Environment, charge: (cost: number)
     charge((compiled.steps * (text.length + 1) * MAX_EXPRESSION_COST) / MAX_MATCH_STEPS);
     return compiled.pattern;
   };
-  cel.registerType("Quantity", Quantity).registerType("Url", Url);
+  cel.registerType("Quantity", Quantity).registerType("Url", Url).registerType("Format", Format);
   cel.registerOperator("Quantity == Quantity", (a, b) => a.amount === b.amount);
   cel.registerOperator("Url == Url", (a, b) => a.text === b.text);
+  const formats = Object.entries(NAME_FORMATS).map(
+    ([name, findError]) => [`_format_${name}(): Format`, () => new Format(findError)] as const,
+  );
   return {
     "_matches(string, string): bool": (text: string, source: string) =>
       search(text, source).test(text),
@@ -73,8 +97,11 @@ export function defineKubernetesLibrary(cel: Environment, charge: (cost: number)
     "list.min(): dyn": (list: Ordered[]) => list.reduce((a, b) => (b < a ? b : a)),
     "list.max(): dyn": (list: Ordered[]) => list.reduce((a, b) => (b > a ? b : a)),
     "list.sum(): dyn": (list: bigint[]) => (list.length === 0 ? 0n : list.reduce((a, b) => a + b)),
-    "isIP(string): bool": (text: string) => isIpAddress(text) && !AMBIGUOUS_ADDRESS.test(text),
-    "isCIDR(string): bool": (text: string) => isCidr(text) && !AMBIGUOUS_ADDRESS.test(text),
+    ...Object.fromEntries(formats),
+    "Format.validate(string): optional<list<string>>": ({ findError }: Format, text: string) => {
+      const error = findError(text);
+      return error === undefined ? Optional.none() : Optional.of([error]);
+    },
     "isURL(string): bool": isRequestUri,
     "url(string): Url": (text: string) => new Url(text),
     "Url.getScheme(): string": ({ parsed }: Url) => parsed?.protocol.slice(0, -1) ?? "",

@@ -17,6 +17,12 @@ const CHEAP_CALLS: ReadonlySet<string> = new Set([
   "hasValue",
   "value",
 ]);
+/** The functions of each namespace. Any other call is a method of a variable with that name. */
+const NAMESPACES: ReadonlyMap<string, RegExp> = new Map([
+  ["sets", /./],
+  ["ip", /^isCanonical$/],
+  ["format", /^(dns\d+\w+|qualifiedName|labelValue)$/],
+]);
 const ESCAPES: Readonly<Record<string, string>> = {
   underscores: "__",
   dot: ".",
@@ -92,8 +98,8 @@ export class MeteredSource {
 
   #printMethodCall(name: string, receiver: ASTNode, args: readonly ASTNode[]): string {
     if (name === "matches") return this.#printCall(name, [receiver, ...args]);
-    if (receiver.op === "id" && receiver.args === "sets")
-      return this.#printCall(`_sets_${name}`, args);
+    if (receiver.op === "id" && NAMESPACES.get(receiver.args)?.test(name))
+      return this.#printCall(`_${receiver.args}_${name}`, args);
     const [variable, ...steps] = args;
     if (LOOPS.has(name) && variable !== undefined) {
       const range = `_iterate(${this.print(receiver)})`;

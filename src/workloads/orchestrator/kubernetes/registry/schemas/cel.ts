@@ -5,6 +5,7 @@ import { getErrorMessage } from "../../../../../lib/util/errors.ts";
 import type { JsonSchema } from "../../../../../model/kubernetes/index.ts";
 import { getFieldSchema } from "../../../../../model/kubernetes/schema/index.ts";
 import { CHARACTERS_PER_COST, MAX_EXPRESSION_COST, MAX_EXPRESSION_LENGTH } from "../limits.ts";
+import { defineAddressLibrary } from "./cel-addresses.ts";
 import { defineKubernetesLibrary } from "./cel-library.ts";
 import { defineOperators, unorderedLists } from "./cel-operators.ts";
 import { MeteredSource } from "./cel-source.ts";
@@ -45,6 +46,7 @@ function createEnvironment(): Environment {
   const functions = {
     ...defineOperators(created, charge),
     ...defineKubernetesLibrary(created, charge),
+    ...defineAddressLibrary(created),
     "_weigh(A): A": (value: unknown) => {
       chargeForSize(value);
       return value;

@@ -104,7 +104,7 @@ export class StructureValidator {
       yield;
       const program = compileCel(rule);
       if (typeof program === "string")
-        this.warnings.push(describeUnsupportedRule(path, rule, program));
+        this.warnings.push(`${path || "the object"}: ${describeUnsupportedRule(rule, program)}`);
       else if (program.variables.has("oldSelf")) this.#transitionRules.push(rulesCheck);
     }
     return schema;

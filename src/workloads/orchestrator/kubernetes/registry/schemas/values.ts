@@ -38,8 +38,8 @@ interface SchemaNode {
 
 const checkers = new WeakMap<JsonSchema, ConstraintChecker>();
 
-export function describeUnsupportedRule(path: string, rule: string, reason: string): string {
-  return `${path || "the object"}: Kvorum cannot evaluate this rule, so it is not enforced (${reason}): ${rule}`;
+export function describeUnsupportedRule(rule: string, reason: string): string {
+  return `Kvorum cannot evaluate this rule (${reason}), so it refuses every new value. Change or remove the rule in the definition: ${rule}`;
 }
 
 /**
@@ -47,8 +47,6 @@ export function describeUnsupportedRule(path: string, rule: string, reason: stri
  * that an update leaves unchanged passes, so that a stricter schema does not block other edits.
  */
 export class ValueValidator {
-  /** Names the rules that could not be evaluated. */
-  readonly warnings: string[] = [];
   readonly #constraints: ConstraintChecker;
   readonly #converted = new Map<object, unknown>();
   #ruleNodes: (SchemaNode & { readonly isUnchanged: boolean })[] = [];
@@ -140,7 +138,7 @@ export class ValueValidator {
     const result = this.#evaluate(rule.rule, rule, node);
     const { check, schema } = node;
     if (result.kind === "unsupported")
-      this.warnings.push(describeUnsupportedRule(check.path, rule.rule, result.message));
+      check.forbidden(describeUnsupportedRule(rule.rule, result.message));
     else if (result.kind !== "value")
       check.invalid(schema.type, `${result.message} evaluating rule: ${rule.message ?? rule.rule}`);
     else if (result.value !== true) this.#reportViolation(rule, node);

@@ -263,35 +263,6 @@ describe("network policies across real hosts", { timeout: 600_000 }, () => {
     },
   );
 
-  for (const [tool, hostPort] of [
-    ["tc", 7001],
-    ["ip6tables-restore", 7002],
-  ] as const)
-    clusterTest(`keep a pod from starting while ${tool} fails on its node`, async () => {
-      const { worker } = cluster;
-      const name = `needs-${tool}`;
-      // The host has its own mounts, and this directory precedes the system's on the PATH.
-      const directory = "/usr/local/sbin";
-      const breakTool = `mount -t tmpfs tmpfs ${directory} && ln -s /bin/false ${directory}/${tool}`;
-      await worker.command("sh", "-c", breakTool);
-      try {
-        await cluster.apply(
-          buildPolicy(name, selectApp(name)),
-          buildPod(`default/${name}`, worker, { ports: [{ containerPort: 80, hostPort }] }),
-        );
-        const reason = RegExp(`Cannot enforce the pod's network policies: .*${tool}`);
-        await until("the pod's status gives the reason", async () =>
-          reason.test(await cluster.kubectl("describe", "pod", name)),
-        );
-        const filter = `--filter=label=com.docker.swarm.service.name=${name}`;
-        assert.equal(await worker.engine("ps", "-q", filter, "--filter=ancestor=busybox:1"), "");
-      } finally {
-        await worker.command("umount", directory);
-      }
-      await cluster.findTask(worker, name, "kubernetes");
-      await cluster.kubectl("delete", "pod", name);
-    });
-
   clusterTest(
     "hold while the agent is down and the firewall is flushed, and end when deleted",
     async () => {
@@ -315,6 +286,37 @@ describe("network policies across real hosts", { timeout: 600_000 }, () => {
       );
     },
   );
+
+  // A pod needs tc even in a cluster without policies, because the first may come at any time.
+  for (const [tool, hostPort, isIsolated] of [
+    ["tc", 7001, false],
+    ["ip6tables-restore", 7002, true],
+  ] as const)
+    clusterTest(`keep a pod from starting while ${tool} fails on its node`, async () => {
+      const { worker } = cluster;
+      const name = `needs-${tool}`;
+      // The host has its own mounts, and this directory precedes the system's on the PATH.
+      const directory = "/usr/local/sbin";
+      const breakTool = `mount -t tmpfs tmpfs ${directory} && ln -s /bin/false ${directory}/${tool}`;
+      await worker.command("sh", "-c", breakTool);
+      try {
+        await cluster.apply(
+          ...(isIsolated ? [buildPolicy(name, selectApp(name))] : []),
+          buildPod(`default/${name}`, worker, { ports: [{ containerPort: 80, hostPort }] }),
+        );
+        const reason = RegExp(`Cannot (filter source addresses|enforce .* policies): .*${tool}`);
+        await until("the pod's status gives the reason", async () =>
+          reason.test(await cluster.kubectl("describe", "pod", name)),
+        );
+        const filter = `--filter=label=com.docker.swarm.service.name=${name}`;
+        assert.equal(await worker.engine("ps", "-q", filter, "--filter=ancestor=busybox:1"), "");
+      } finally {
+        await worker.command("umount", directory);
+      }
+      await cluster.findTask(worker, name, "kubernetes");
+      await cluster.kubectl("delete", "pod", name);
+      await cluster.kubectl("delete", "networkpolicies", "--all");
+    });
 
   clusterTest(
     "outlast a restore that removes them, which gives no address to two pods",

@@ -97,12 +97,12 @@ export interface OverlayNetworkProvider {
   expect(networkId: string, address: string, isConfined: boolean): void;
   /**
    * Limits a running container to its own addresses, on its overlay networks and on the engine's
-   * gateway bridge. A failure is only logged.
+   * gateway bridge. Resolves with an error if that failed.
    */
   confine(
     overlays: readonly (ContainerInterface & { readonly endpointId: string })[],
     gateway: (ContainerInterface & { readonly bridge: string }) | undefined,
-  ): Promise<void>;
+  ): Promise<Error | undefined>;
   /**
    * Resolves once the network policies of a pod apply. Rejects with code `unavailable` if they
    * cannot be enforced now.

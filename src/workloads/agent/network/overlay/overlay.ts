@@ -415,17 +415,20 @@ export class OverlayNetworkManager {
 
   /**
    * Limits a running container to its own addresses. This repeats the work of `expect`, which is
-   * forgotten if the agent restarts before the container starts. A failure is only logged.
+   * forgotten if the agent restarts before the container starts. Resolves with the first failure.
    */
   async confine(
     overlays: readonly OverlayInterface[],
     gateway: GatewayInterface | undefined,
-  ): Promise<void> {
+  ): Promise<KvorumError | undefined> {
     const [first] = overlays;
     const vxlanPort = this.#devices.networks[0]?.port ?? this.#port;
+    const guard = this.#sourceGuard;
+    const failures: (KvorumError | undefined)[] = [];
     if (first !== undefined && gateway !== undefined)
-      await this.#sourceGuard.confineGatewayPort(first.endpointId, gateway, vxlanPort);
-    for (const own of overlays) await this.#sourceGuard.confineOverlayPort(own);
+      failures.push(await guard.confineGatewayPort(first.endpointId, gateway, vxlanPort));
+    for (const own of overlays) failures.push(await guard.confineOverlayPort(own));
+    return failures.find((failure) => failure !== undefined);
   }
 
   /**
@@ -649,7 +652,8 @@ export class OverlayNetworkManager {
     if (this.#addresses.isConfined(network.id, address)) {
       const mac = deriveContainerMac(addresses);
       const failure = await this.#sourceGuard.confineOverlayPort({ endpointId, mac, addresses });
-      if (isPodNetwork && failure !== undefined) this.#policies?.admitUnfiltered(failure);
+      // Pods of all tenants share this network, and its policies trust their addresses.
+      if (isPodNetwork && failure !== undefined) throw failure;
     }
     // A container on an internal network gets no gateway address.
     if (isPodNetwork && !network.internal) await this.#policies?.join(endpointId, address);

@@ -19,7 +19,7 @@ export interface GatewayInterface extends InterfaceAddresses {
 /**
  * Keeps containers from sending with addresses that are not theirs. Each filter is on the outer end
  * of a veth pair, so it needs no cleanup, and outlasts the agent and a flush of the firewall. Each
- * method resolves with the reason if it failed, so that the caller can refuse the container.
+ * method resolves with an error if it failed, so that the caller can refuse the container.
  */
 export class SourceGuard {
   readonly #kernel: KernelNetworkClient;
@@ -32,7 +32,7 @@ export class SourceGuard {
   }
 
   /** Limits a container's port on an overlay network's bridge to its addresses. */
-  confineOverlayPort(own: OverlayInterface): Promise<string | undefined> {
+  confineOverlayPort(own: OverlayInterface): Promise<KvorumError | undefined> {
     const commands = buildCommands(getBridgePortName(own.endpointId), buildSourceFilter(own));
     return this.#tryToConfine(() =>
       this.#kernel.runWithInput(commands, "tc", "-n", OVERLAY_NAMESPACE, "-batch", "-"),
@@ -47,7 +47,7 @@ export class SourceGuard {
     endpointId: string,
     own: GatewayInterface,
     vxlanPort: number,
-  ): Promise<string | undefined> {
+  ): Promise<KvorumError | undefined> {
     return this.#tryToConfine(async () => {
       const port = await this.#kernel.findHostPort(getBridgePortName(endpointId), own.bridge);
       // The port is missing if the container has already exited.
@@ -57,7 +57,7 @@ export class SourceGuard {
     });
   }
 
-  async #tryToConfine(confine: () => Promise<unknown>): Promise<string | undefined> {
+  async #tryToConfine(confine: () => Promise<unknown>): Promise<KvorumError | undefined> {
     try {
       await confine();
       return undefined;
@@ -70,7 +70,8 @@ export class SourceGuard {
           error: error.message,
         });
       this.#hasWarned = true;
-      return `${REQUIREMENT} to filter source addresses (${error.message})`;
+      const message = `Cannot filter source addresses: ${REQUIREMENT} (${error.message})`;
+      return new KvorumError("unavailable", message);
     }
   }
 }

@@ -191,14 +191,6 @@ export class NetworkPolicyEnforcer {
     void this.#locator.request();
   }
 
-  /**
-   * Admits a pod whose source addresses the node could not filter. Throws with code `unavailable`
-   * if the cluster has a policy, because the pod could evade it with another pod's address.
-   */
-  admitUnfiltered(filterFailure: string): void {
-    if (this.#hasPolicies) throw createUnenforcedError(filterFailure);
-  }
-
   /** Removes the rules for a detached container, before the engine reuses its gateway address. */
   async leave(): Promise<void> {
     if (this.#isolations.length > 0) await this.#rules.request();

@@ -246,13 +246,18 @@ export class DockerNetworkManager {
       });
   }
 
-  /** Limits the started container that owns a task's network namespace to its own addresses. */
+  /**
+   * Limits the started container that owns a task's network namespace to its own addresses. Rejects
+   * if that fails for a new pod. A Swarm task then runs unfiltered, as it does in Swarm.
+   */
   async confine(work: TaskAssignment, container: string): Promise<void> {
     const shared = this.#shared;
     const networks = this.listOverlayNames(work);
     if (shared === undefined || networks.length === 0 || !isConfined(work.task.spec)) return;
     const [overlays, gateway] = await readInterfaces(this.#engine, container, networks);
-    await shared.confine(overlays, gateway);
+    const failure = await shared.confine(overlays, gateway);
+    const isPod = work.task.spec.Namespace !== undefined;
+    if (failure !== undefined && isPod && work.task.status.state !== "running") throw failure;
   }
 
   #getResolvers({ spec, ipam }: NetworkRow): readonly string[] {

@@ -78,4 +78,26 @@ describe("a service that mounts another one's directory read-only", () => {
     await swarm.run(2_000);
     assert.deepEqual([swarm.hosts("db"), swarm.hosts("reader")], ["h2", "h2"]);
   });
+
+  it("waits for a writer that waits for its own dependency", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const setup = { project: "shop", constraints: ["node.hostname==none"] };
+    await swarm.deploy("setup", setup);
+    await swarm.deploy("db", {
+      ...DATABASE,
+      dependsOn: "setup",
+      constraints: ["node.hostname==h2"],
+    });
+    assert.equal(await deploy(swarm, read("/srv/shop/db")), "");
+    await swarm.deploy("setup", { ...setup, constraints: [] });
+    await swarm.run(3_000);
+    assert.deepEqual([swarm.hosts("db"), swarm.hosts("reader")], ["h2", "h2"]);
+  });
+
+  it("starts before a writer that depends on it", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await swarm.deploy("reader", read("/srv/shop/db", { constraints: ["node.hostname==none"] }));
+    await swarm.deploy("db", { ...DATABASE, dependsOn: "reader" });
+    assert.notEqual(await deploy(swarm, read("/srv/shop/db")), "");
+  });
 });

@@ -81,8 +81,15 @@ function awaitWriter(
 ): DataLocation | undefined {
   // Two services that read each other's data must not wait for each other.
   if (usesVolumes(service, task)) return undefined;
-  for (const [id, other] of context.view.services.entries()) {
-    if (other.spec.Namespace !== service.spec.Namespace || !startsAtOnce(other)) continue;
+  const project = [...context.view.services.entries()].filter(
+    ([, other]) => other.spec.Namespace === service.spec.Namespace,
+  );
+  // A writer with prerequisites may itself be waiting for this service, if any service does.
+  const isPrerequisite = project.some(([, other]) =>
+    listPrerequisites(other).includes(service.spec.Name),
+  );
+  for (const [id, other] of project) {
+    if (!needsNode(other) || (isPrerequisite && listPrerequisites(other).length > 0)) continue;
     const storage = listSlotStorage(other, { slot: 1, spec: getServiceView(other.spec).taskSpec });
     if (!storage.some(({ kind, localName }) => kind === "bind" && overlaps(path, localName)))
       continue;
@@ -93,11 +100,16 @@ function awaitWriter(
   return undefined;
 }
 
-/** Reports whether a service needs a node now, and not only after another one has started. */
-function startsAtOnce(service: ServiceRow): boolean {
-  const { options, dependencies, taskSpec, isSuspended } = getServiceView(service.spec);
-  const follows = dependencies.length > 0 || taskSpec.NetworkOwner !== undefined;
-  return options.schedule === undefined && !follows && !isSuspended && countReplicas(service) > 0;
+/** Reports whether a service is to start as soon as it can, and not on a schedule or on request. */
+function needsNode(service: ServiceRow): boolean {
+  const { options, isSuspended } = getServiceView(service.spec);
+  return options.schedule === undefined && !isSuspended && countReplicas(service) > 0;
+}
+
+/** Lists the names of the services that must start before this one. */
+function listPrerequisites(service: ServiceRow): readonly string[] {
+  const { dependencies, taskSpec } = getServiceView(service.spec);
+  return [...dependencies, taskSpec.NetworkOwner ?? []].flat().map(({ Service }) => Service);
 }
 
 function isInside(path: string, directory: string): boolean {

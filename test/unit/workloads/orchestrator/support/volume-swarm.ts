@@ -152,6 +152,9 @@ export class VolumeSwarm extends KubeSwarm {
     const service = {
       Name: name,
       Labels: options.labels ?? {},
+      DependsOn: options.dependsOn
+        ? [{ Service: options.dependsOn, Condition: "started" }]
+        : undefined,
       UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: options.order ?? "stop-first" },
       Mode: options.isGlobal ? { Global: {} } : { Replicated: { Replicas: replicas } },
       TaskTemplate: {
@@ -389,6 +392,7 @@ export interface DeployOptions {
   readonly isGlobal?: boolean;
   readonly order?: "start-first";
   readonly constraints?: readonly string[];
+  readonly dependsOn?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly containerLabels?: Readonly<Record<string, string>>;
 }

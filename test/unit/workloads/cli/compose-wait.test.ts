@@ -98,7 +98,7 @@ it("compose up --wait says once why a service is blocked", () => {
   const printed = new Set<string>();
   for (let poll = 0; poll < 2; poll++)
     printObstacles({ error: (line) => void lines.push(line) }, states, printed);
-  assert.deepEqual(lines, ["Service db is waiting: confirm the restore"]);
+  assert.deepEqual(lines, ["Service db is waiting: confirm the restore; see kvorum why db"]);
 });
 
 it("compose up names the dependency of an unhealthy service, and waits for its next check", () => {

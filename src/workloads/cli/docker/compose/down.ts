@@ -52,6 +52,10 @@ export const composeDownCommand: DockerCommand = {
     });
     if (remove.length === 0) {
       terminal.error(`Nothing to remove in the project ${name}`);
+      if (flags.bool("volumes"))
+        terminal.error(
+          `Docker keeps any volume that the cluster does not know, as after a dev agent's restart. To find one for docker volume rm, run: docker volume ls --filter name=${name}_`,
+        );
       return 0;
     }
     const apply = async (some: typeof remove, isDryRun: boolean): Promise<ApplyResult> =>

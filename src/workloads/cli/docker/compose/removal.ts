@@ -9,6 +9,7 @@ import {
   type ApplyResult,
   type EngineTask,
   getVolumeDisplayName,
+  getVolumeLocalName,
   type TaskRow,
   type VolumeNodeRef,
   type VolumeRow,
@@ -74,12 +75,21 @@ export async function waitForRemoval(
       for (const { id, hostname } of nodes)
         if (busyNodeIds.includes(id)) terminal.error(`Waiting for node ${hostname}`);
     }
-    if (realClock.now() >= deadline)
-      return terminal.error(
+    if (realClock.now() >= deadline) {
+      terminal.error(
         "Warning: some nodes have not finished; the removal continues in the background",
       );
+      for (const row of removing.filter((one) => !findDownNode(one)))
+        terminal.error(describeBusyVolume(row));
+      return;
+    }
     await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
+}
+
+function describeBusyVolume(row: VolumeRow): string {
+  const command = `docker ps --all --filter volume=${getVolumeLocalName(row)}`;
+  return `Volume ${getVolumeDisplayName(row)} stays while any container on ${row.binding?.hostname} uses it. To list them, run there: ${command}`;
 }
 
 function getGraceMs({ stopGraceMs, spec }: TaskRow): number {

@@ -164,15 +164,21 @@ export async function waitForServices(
     if (!waiting.every((each) => isStalled(each, states))) lastActive = now;
     const hasTimedOut = timeoutMs > 0 && now - start >= timeoutMs;
     if (hasTimedOut || (goal === "started" && now - lastActive >= BLOCKED_GRACE_MS)) {
-      for (const { row, detail } of waiting)
+      for (const state of waiting)
         terminal.error(
-          `${hasTimedOut ? "Timed out" : "Warning"}: ${row.spec.Name} is not ${goal} yet: ${detail || `see kvorum why ${row.spec.Name}`}`,
+          `${hasTimedOut ? "Timed out" : "Warning"}: ${state.row.spec.Name} is not ${goal} yet: ${describeWait(state)}`,
         );
       return hasTimedOut ? 1 : 0;
     }
     if (now - lastActive >= BLOCKED_GRACE_MS) printObstacles(terminal, waiting, printedProgress);
     await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
+}
+
+/** Says why a service is not ready, and names the command that lists the remedies. */
+function describeWait({ row, detail }: ServiceState): string {
+  const hint = `see kvorum why ${row.spec.Name}`;
+  return detail ? `${detail}; ${hint}` : hint;
 }
 
 function getHint({ row, lastExit }: ServiceState): string {
@@ -234,8 +240,8 @@ export function printObstacles(
   states: readonly ServiceState[],
   printed: Set<string>,
 ): void {
-  for (const { row, detail } of states.filter(({ state }) => state === "blocked")) {
-    const line = `Service ${row.spec.Name} is waiting: ${detail}`;
+  for (const blocked of states.filter(({ state }) => state === "blocked")) {
+    const line = `Service ${blocked.row.spec.Name} is waiting: ${describeWait(blocked)}`;
     if (!printed.has(line)) terminal.error(line);
     printed.add(line);
   }

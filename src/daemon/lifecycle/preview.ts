@@ -1,7 +1,9 @@
 // Predicts an agent's next start for `kvorum validate`. It only reads, so the agent may be running.
 import { join } from "node:path";
 import { DataEncryption } from "../../cluster/storage/index.ts";
-import { isAccessDenied, KvorumError } from "../../lib/util/errors.ts";
+import { getCurrentProcessInfo, runAsDirectoryOwner } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage, isAccessDenied, KvorumError } from "../../lib/util/errors.ts";
 import { LOG_VERSION } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { listRestrictions, runStartChecks, type StartOptions } from "../roles/index.ts";
@@ -35,6 +37,8 @@ export async function previewStart(options: PreviewOptions): Promise<string[]> {
     hasRun = (await platform.files.size(join(config.dataDir, "node-id"))) !== undefined;
     start = await readNextStart(options, config, hasRun);
     await runStartChecks(start, "files");
+    const isRoot = getCurrentProcessInfo().userId === 0;
+    if (hasRun && isRoot) warnings.push(...(await listDeniedFiles(options, config)));
   } catch (error) {
     if (!(error instanceof KvorumError) || (hasRun && !isAccessDenied(error))) throw error;
     fileWarning = isAccessDenied(error)
@@ -48,6 +52,25 @@ export async function previewStart(options: PreviewOptions): Promise<string[]> {
       : [fileWarning];
   warnings.push(...restrictions.map((text) => `Warning: ${text}`));
   return start.isUpgraded ? warnings : [...warnings, ...listChangedDefaults(start)];
+}
+
+/**
+ * Repeats the reads as the user who has run the agent, because root can read any file. A denied file
+ * is only reported, because it may be a draft that is installed with another owner.
+ */
+async function listDeniedFiles(options: PreviewOptions, config: RuntimeConfig): Promise<string[]> {
+  try {
+    await runAsDirectoryOwner(join(config.dataDir, "node-id"), async () => {
+      await options.readConfig(undefined);
+      await runStartChecks(await readNextStart(options, config, true), "files");
+    });
+    return [];
+  } catch (error) {
+    crashOnBug(error);
+    return [
+      `Warning: The agent would fail to start, because its user cannot read a file: ${getErrorMessage(error)}. Change the file's owner or mode`,
+    ];
+  }
 }
 
 async function readNextStart(

@@ -1,5 +1,11 @@
+import type { Stats } from "node:fs";
 import { stat } from "node:fs/promises";
 import { KvorumError } from "../../util/errors.ts";
+
+/** Node has this function, but its type declarations lack it. */
+interface GroupInitializer {
+  initgroups(userId: number, groupId: number): void;
+}
 
 /**
  * Runs `work` as the owner of a directory, so that the owner can use the files that it creates.
@@ -24,6 +30,8 @@ export async function runAsDirectoryOwner<T>(
       `"${directory}" belongs to user ${owner.uid}, who could not use the new files. Run this command as that user or as root`,
     );
   }
+  const groups = process.getgroups?.() ?? [];
+  joinGroupsOf(owner);
   process.setegid?.(owner.gid);
   process.seteuid?.(owner.uid);
   try {
@@ -31,5 +39,16 @@ export async function runAsDirectoryOwner<T>(
   } finally {
     process.seteuid?.(uid);
     process.setegid?.(gid);
+    process.setgroups?.(groups);
+  }
+}
+
+/** Replaces root's supplementary groups with a user's, which may give access to a key file. */
+function joinGroupsOf({ uid, gid }: Stats): void {
+  try {
+    (process as unknown as GroupInitializer).initgroups(uid, gid);
+  } catch {
+    // A container's user often has no account, and therefore no further groups.
+    process.setgroups?.([gid]);
   }
 }

@@ -115,13 +115,10 @@ describe("the production guide's site, with agents that lack root", { timeout: 1
     eventLogs.set(machine, host.spawn("events", [docker, "-H", host.engineAddress, ...events]));
   }
 
+  /** Lists the started containers, except the volume keeper, for which no task waits. */
   function listStarted(machine: Machine): readonly string[] {
-    return (
-      eventLogs
-        .get(machine)
-        ?.log()
-        .match(/(?<=^started ).+/gm) ?? []
-    );
+    const log = eventLogs.get(machine)?.log() ?? "";
+    return log.match(/(?<=^started )(?!kvorum-volume-keeper-).+/gm) ?? [];
   }
 
   function listHelpers(): readonly string[] {

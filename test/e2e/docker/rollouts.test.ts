@@ -12,7 +12,7 @@ import { ExampleCluster } from "./example-cluster.ts";
 
 const missing = missingForEngine();
 const WAIT_MS = 150_000;
-const CAUSE = /the new revision failed (100% of its requests|GET \/cgi-bin\/app \d+ times)/;
+const CAUSE = /the new revision failed (100% of its requests|GET \/… \d+ times)/;
 /** Serves a static page for the health check, and the version and status at /cgi-bin/app. */
 const SERVER = `mkdir -p /w/cgi-bin; echo ok >/w/index.html
 cat >/w/cgi-bin/app <<END

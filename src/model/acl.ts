@@ -132,6 +132,7 @@ export type AclChange = TableChange<AclRows>;
 /** Consul's fixed IDs for the built-in policies and token. */
 export const MANAGEMENT_POLICY_ID = "00000000-0000-0000-0000-000000000001";
 export const READ_ONLY_POLICY_ID = "00000000-0000-0000-0000-000000000002";
+export const BUILT_IN_POLICY_IDS: readonly string[] = [MANAGEMENT_POLICY_ID, READ_ONLY_POLICY_ID];
 export const ANONYMOUS_TOKEN_ID = "00000000-0000-0000-0000-000000000002";
 /** Secret of the anonymous token, which applies to requests without a token. */
 export const ANONYMOUS_SECRET = "anonymous";

@@ -15,6 +15,7 @@ import {
   type JsonValue,
 } from "../../../lib/util/json.ts";
 import * as schema from "../../../lib/util/schema.ts";
+import { BUILT_IN_POLICY_IDS } from "../../../model/index.ts";
 import { MAX_PAUSE_MS } from "../cutover/limits.ts";
 import {
   AGENT_PREFIX,
@@ -216,7 +217,9 @@ export class HttpStore implements CutoverStore {
       if (this.#options.hasAcls || !path.startsWith("acl/"))
         await this.#scan(path, (row) => {
           const mayExpire = Boolean(row["Node"] || row["Session"] || row["ExpirationTime"]);
-          visit(toItem(`${noun} ${row[field]}`, row, mayExpire));
+          // Consul's new leader can write a built-in policy again before it has replayed its log.
+          const mayChange = noun === "policy" && BUILT_IN_POLICY_IDS.includes(asString(row["ID"]));
+          visit(toItem(`${noun} ${row[field]}`, row, mayExpire, mayChange));
         });
     await this.#scan("internal/ui/nodes", (node) => {
       visitNode?.(node);

@@ -1,4 +1,5 @@
 import { it } from "node:test";
+import { MANAGEMENT_POLICY_ID } from "../../../../src/model/index.ts";
 import { inNamespace } from "../../../support/in-namespace.ts";
 import { Guide, tolerateSlowRestarts } from "../../../support/migration/guide.ts";
 import { CONSUL, Site } from "../../../support/migration/site.ts";
@@ -33,6 +34,9 @@ async function moveThereAndBack(site: Site, workloads: Workloads): Promise<void>
     );
     for (const host of site.servers) guide.startConsul(host);
     for (const host of site.servers) await host.waitUntilServing();
+    // Consul's new leader sometimes writes this policy again, which must not block the way back.
+    const policy = `acl/policy/${MANAGEMENT_POLICY_ID}`;
+    await site.host("s1").put(policy, await site.host("s1").get(policy));
     await guide.waitUntilReady();
   });
 

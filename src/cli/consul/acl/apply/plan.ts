@@ -1,5 +1,5 @@
 // Compares the files with the cluster.
-import { MANAGEMENT_POLICY_ID, READ_ONLY_POLICY_ID } from "../../../../model/index.ts";
+import { BUILT_IN_POLICY_IDS } from "../../../../model/index.ts";
 import { ACL_KINDS, type AclDefinition, formatDefinition, getLabel } from "./definitions.ts";
 import type { DeclaredObject } from "./read-files.ts";
 import type { StoredObject } from "./read-stored.ts";
@@ -22,7 +22,7 @@ export interface AclPlan {
 }
 
 export function isBuiltIn({ id }: StoredObject): boolean {
-  return id === MANAGEMENT_POLICY_ID || id === READ_ONLY_POLICY_ID;
+  return BUILT_IN_POLICY_IDS.includes(id);
 }
 
 export function planAclChanges(

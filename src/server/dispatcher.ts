@@ -9,6 +9,7 @@ import { markActivity } from "../lib/util/activity.ts";
 import type { MaybeAsync } from "../lib/util/async/maybe-async.ts";
 import {
   KvorumError,
+  NoLeaderError,
   UNCHECKED_TOKEN_DETAIL,
   UPGRADE_REQUIRED_DETAIL,
 } from "../lib/util/errors.ts";
@@ -120,21 +121,43 @@ export class Dispatcher {
 
   /** Returns a promise if the request's token must be awaited or compiled before it is checked. */
   #prepareToken(method: MethodName | "Snapshot.Save", request: object): Promise<void> | undefined {
-    const { access, raft, settings } = this.#leaderDeps.context;
-    if (!access.lacksToken(request) || raft.holdsLease()) return this.#compileToken(request);
+    const { access, raft, leadership, settings } = this.#leaderDeps.context;
+    if (!access.lacksToken(request)) return this.#compileToken(request);
     const isOwnDatacenter = ["", settings.datacenter].includes(getRequestDatacenter(request));
     const isSnapshot = method === "Snapshot.Save";
     const isCheckedHere = (!isSnapshot && isLocalMethod(method)) || this.#allowsStaleRead(request);
-    if (!isOwnDatacenter || !isCheckedHere) return undefined;
+    const needsLeader = isOwnDatacenter && (leadership.isLeader || !isCheckedHere);
+    if (needsLeader && access.awaitsInitialToken(request))
+      return this.#awaitInitialToken(request).then(() =>
+        isCheckedHere ? this.#prepareToken(method, request) : undefined,
+      );
+    if (raft.holdsLease() || !isOwnDatacenter || !isCheckedHere) return undefined;
     return this.#tokenSync.catchUp().then((isCurrent) => {
       // Clients treat "ACL not found" as final.
-      if (!isCurrent && access.lacksToken(request))
+      if (access.lacksToken(request) && (!isCurrent || access.awaitsInitialToken(request)))
         throw new KvorumError(
           "unavailable",
           "No cluster leader to ask about an unknown ACL token",
           { detail: UNCHECKED_TOKEN_DETAIL },
         );
       return this.#compileToken(request);
+    });
+  }
+
+  /**
+   * Waits until another server leads, or this one has created the configured management token.
+   * Rejects with code `no-leader` after the hold timeout.
+   */
+  #awaitInitialToken(request: object): Promise<void> {
+    const { access } = this.#leaderDeps.context;
+    return this.#forwarder.run({
+      runLocally: async () => {
+        if (access.awaitsInitialToken(request)) throw new NoLeaderError();
+      },
+      // The leader holds the forwarded request in the same way.
+      runOnLeader: async () => undefined,
+      reads: true,
+      cancel: new CallCancellation(),
     });
   }
 

@@ -95,6 +95,17 @@ export class AclEnforcer {
   }
 
   /**
+   * Reports whether the request has the configured management token, which the cluster's first
+   * leader has yet to create. The same write creates the anonymous token, which cannot be deleted.
+   */
+  awaitsInitialToken(request: object): boolean {
+    return (
+      getRequestToken(request) === this.settings.masterToken &&
+      this.#state.acl.get("aclTokens", ANONYMOUS_TOKEN_ID).value === undefined
+    );
+  }
+
+  /**
    * Wraps a read so that it rejects unauthorized requests and filters the result by the token's
    * permissions.
    */

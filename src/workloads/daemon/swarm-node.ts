@@ -497,10 +497,14 @@ export class SwarmNode implements AsyncDisposable {
       }),
     );
     return {
-      [Symbol.dispose]: () =>
-        runInBackground(scope[Symbol.asyncDispose](), (error) =>
+      [Symbol.dispose]: () => {
+        // The scope may first wait for a call to the leader. Until it reached the task runner, that
+        // runner could start a container which the next agent's runner has reported as stopped.
+        const closing = [scope, tasks].map((owned) => owned[Symbol.asyncDispose]());
+        runInBackground(Promise.all(closing), (error) =>
           this.#logger.error("Failed to shut down cleanly", { error }),
-        ),
+        );
+      },
     };
   }
 

@@ -378,7 +378,7 @@ it("compose restart fails if a service that was running cannot start again [slow
   const tasks = [createTask("app", { id: "next", nodeId: "", status })];
   const { code, err } = await compose("restart app", project, undefined, { tasks });
   assert.equal(code, 1);
-  assert.match(err, /no suitable node\nService shop_app has stopped/);
+  assert.match(err, /no suitable node; see kvorum why shop_app\nService shop_app has stopped/);
 });
 
 describe("a task on a removed node", () => {

@@ -128,6 +128,16 @@ describe("a move [slow]", () => {
       await world.runUntil("the volume is held", () => world.row("wal").hold !== undefined);
     });
 
+  it("does not take over another operation's hold before that has lapsed", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE, SAFE_TO_REPEAT);
+    const until = world.swarm.clock.wall() + 10_000;
+    changeWal(world, { hold: { id: "other", reason: "a restore", until } });
+    await world.run(5_000);
+    assert.equal(world.row("wal").hold?.id, "other");
+    assert.equal(await settle(world), "n2");
+  });
+
   it("ends if the restore that it waits for leaves mixed data", async () => {
     await using world = await startDatabase();
     await world.transfers.start(MOVE, SAFE_TO_REPEAT);

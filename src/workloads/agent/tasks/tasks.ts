@@ -121,7 +121,9 @@ export class TaskManager {
       failed: (error) => options.logger.warn("Failed to reconcile the tasks", { error }),
     });
     scope.use(reconciliation).next(RECONCILE_INTERVAL_MS);
-    scope.defer(() => this.#detachAll());
+    // Other parts of the scope may take long to close, while the next runner already has the tasks.
+    scope.signal.addEventListener("abort", () => this.#detachAll());
+    scope.defer(() => this.#waitUntilDetached());
   }
 
   /**
@@ -509,8 +511,11 @@ export class TaskManager {
     this.#options.logger[isTransient(error) ? "debug" : "warn"](`Cannot ${action} yet`, { error });
   }
 
-  async #detachAll(): Promise<void> {
+  #detachAll(): void {
     for (const { controller } of this.#running.values()) controller.detach();
+  }
+
+  async #waitUntilDetached(): Promise<void> {
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
     await Promise.all(this.#reconciling.values());
     await this.#options.outcomes.flush();

@@ -63,6 +63,29 @@ describe("the task runner", () => {
     });
   }
 
+  it("leaves its tasks to the next runner as soon as it begins to close [slow]", async () => {
+    const options = { engine: undefined, directory: join(directory, "closing"), processes: true };
+    const [oldServers, servers] = [new FakeServers(), new FakeServers()];
+    await using old = new TestNode(oldServers, options);
+    const web = task({ Image: "process", Args: ["sleep", "1000"] });
+    oldServers.assign(web);
+    const status = await oldServers.reached(web.id, "running");
+    let finishClosing = (): void => undefined;
+    old.scope.defer(() => new Promise<void>((resolve) => (finishClosing = resolve)));
+    void old[Symbol.asyncDispose]();
+    servers.assign({ ...web, status });
+    await using next = new TestNode(servers, options);
+    try {
+      await until("the next runner has the task", () => next.registered.has(web.id));
+      process.kill(status.pid);
+      await servers.reached(web.id, "failed");
+      assert.ok(old.registered.has(web.id), "the old runner has acted on the exit");
+    } finally {
+      finishClosing();
+      await next.runner.removeAll();
+    }
+  });
+
   it("announces a task's ports from its start until its end, without new assignments [slow]", async () => {
     const servers = new FakeServers();
     await using node = new TestNode(servers, {

@@ -237,6 +237,8 @@ export class FaultInjector {
   }
 
   pause(target: FaultTarget, ms: number): void {
+    // A second stall does not extend the first, so its record would claim a pause that never was.
+    if (target.process?.stalled === true) return;
     const recordEnd = this.#onFault?.("pause", [target]);
     if (recordEnd !== undefined) this.#scheduler.scheduleGlobal(ms, recordEnd);
     this.#scheduler.trace(`${target.name} stalls ${ms.toFixed(0)} ms`);

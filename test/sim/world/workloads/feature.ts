@@ -24,7 +24,7 @@ import { PlanRules } from "./plan-rules.ts";
 import { checkReserve, endFlood, startFlood } from "./quota.ts";
 import { RollbackRule } from "./rollback-rule.ts";
 import { checkCrowdedRollout, checkRolloutSteps } from "./rollout-rules.ts";
-import { compare, getFirst, listRows, type Violations } from "./rows.ts";
+import { compare, getFirst, isLive, listRows, type Violations } from "./rows.ts";
 import { checkPreparedStops, RestartRule, TrafficRule } from "./serving-rules.ts";
 import { StoreHistory, type StoreStep } from "./store-history.ts";
 import { createSwarmFrontEnd } from "./swarm.ts";
@@ -267,7 +267,7 @@ class FrontEndsRun implements FeatureRun {
     };
     await cluster.waitFor("controllers become idle", async () => {
       for (const job of jobs) if (job.workload.readRelease(cluster.view)) await job.remove();
-      return findChange();
+      return (await findChange()) ?? getFirst(this.#listPendingRestarts());
     });
     // A leader whose clock is behind counts delays such as `minReadySeconds` as still running.
     const times = cluster.world.agents.flatMap(({ server, run }) =>
@@ -281,6 +281,17 @@ class FrontEndsRun implements FeatureRun {
     const change = await findChange(() => this.#operator.transferLeadership());
     countElection();
     cluster.require("a new leader changes nothing", change);
+  }
+
+  /** The delay before a container's restart can be longer than `IDLE_MS`. */
+  *#listPendingRestarts(): Violations {
+    const ownIds = new Set(this.#listServices().map(({ id }) => id));
+    for (const task of listRows(this.#cluster.view.tasks).filter(isLive)) {
+      const isCompared =
+        ownIds.has(task.serviceId) || NAMESPACES.includes(task.spec.Namespace ?? "");
+      if (isCompared && task.status.containers?.some(({ reason }) => reason === "backoff"))
+        yield `a container of ${task.serviceName} waits for its restart`;
+    }
   }
 
   *#listChanges(before: WorkloadStateView, after: WorkloadStateView): Violations {

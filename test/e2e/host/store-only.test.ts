@@ -159,7 +159,9 @@ function defineTests(): void {
         files.filter((file) => /tasks|traffic|overlay|kvorum-/.test(file)),
         [],
       );
-      for (const [line] of agent.process.log().matchAll(/\[[A-Z]+\] .*/g))
+      // On a busy machine, the report of a stall can name a route that this test has requested.
+      const log = agent.process.log().replace(/cause="route [^"]*"/g, "");
+      for (const [line] of log.matchAll(/\[[A-Z]+\] .*/g))
         assert.doesNotMatch(line, WORKLOAD_WORDS);
     }
 

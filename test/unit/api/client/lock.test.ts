@@ -173,6 +173,13 @@ describe("a lock", () => {
     assert.equal((await third).lost.aborted, false);
   });
 
+  it("is lost if the semaphore no longer lists its session, although that still exists", async () => {
+    const { route, lock } = await hold({ key: "unlisted", limit: 2 });
+    await client.kv.delete("unlisted/.lock");
+    await route.run(4_000);
+    assert.equal(lock.lost.aborted, true);
+  });
+
   it("takes the semaphore slot of an ended session after its lock delay", async () => {
     await hold({ key: "delayed", limit: 2 });
     // Shorten the lock delay to 1 ms.

@@ -23,7 +23,7 @@ describe("embedded agent", () => {
     });
   });
 
-  it("passes each log line to the callback instead of printing it", async () => {
+  it("passes each log line to the callback instead of printing it [slow]", async () => {
     const lines: string[] = [];
     const config = await loadConfig({
       dev: true,

@@ -47,7 +47,7 @@ describe("stale reads on a new server", () => {
 });
 
 describe("a server that has received the log but not applied it", () => {
-  it("is unhealthy and gives no overview until it has caught up", async (t) => {
+  it("is unhealthy and gives no overview until it has caught up [slow]", async (t) => {
     const autopilot = { ...createServerConfig(1).autopilot, maxTrailingLogs: 0 };
     await using cluster = await TestCluster.start(1, { autopilot });
     const { leader } = cluster;

@@ -158,7 +158,7 @@ describe("a follower that lags behind the leader", () => {
     assert.equal(await value, "new");
   });
 
-  it("fails a read with an unknown token as unavailable when it has no leader", async (t) => {
+  it("fails a read with an unknown token as unavailable when it has no leader [slow]", async (t) => {
     const { follower } = await holdBack(t, "all");
     await until("the follower has no leader", () => follower.raft.status().leader === undefined);
     const request = { key, options: { ...stale, token: "created-since" } };

@@ -285,7 +285,7 @@ describe("a single server", () => {
     assert.equal(await node.backend.call("Session.Renew", { id, options: WRITE }), undefined);
   });
 
-  it("extends sessions after a server stall and expires those that are not renewed", async () => {
+  it("extends sessions after a server stall and expires those that are not renewed [slow]", async () => {
     const [renewed, dead] = [await session({ ttl: "300ms" }), await session({ ttl: "300ms" })];
     for (const end = performance.now() + 1_500; performance.now() < end; ); // block the event loop
     await sleep(100);

@@ -56,7 +56,7 @@ describe("Recursors", () => {
     }
   });
 
-  it("tries the next recursor after a timeout or error, and counts each failure", async () => {
+  it("tries the next recursor after a timeout or error, and counts each failure [slow]", async () => {
     const { heard, failed } = await queryWithRecursors(
       [SILENT, FAILING, GOOD],
       "A www.example.test",
@@ -126,7 +126,7 @@ describe("Recursors", () => {
     assert.deepEqual(recursors[1]?.queries, []);
   });
 
-  it("returns SERVFAIL with the client's EDNS parameters when all recursors fail (Consul 1.8.7)", async () => {
+  it("returns SERVFAIL with the client's EDNS parameters when all recursors fail (Consul 1.8.7) [slow]", async () => {
     const { heard } = await queryWithRecursors([SILENT, FAILING], "A www.example.test edns=1232");
     assert.equal(heard?.head, "SERVFAIL qr rd ra");
     assert.deepEqual(heard?.additional, ["OPT 1232 0 0 0"]);

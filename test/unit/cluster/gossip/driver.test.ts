@@ -157,7 +157,7 @@ describe("a pool of Kvorum members", () => {
     assert.equal(gossip.stats()["members"], "1");
   });
 
-  it("logs a name conflict, and frees the name when its holder fails", async (t) => {
+  it("logs a name conflict, and frees the name when its holder fails [slow]", async (t) => {
     if (!HAS_LOOPBACK_RANGE) return cannotRun(t, LOOPBACK_RANGE);
     const loop = await freeLoopback();
     await using one = await startTestMember({ name: "one", bind: `${loop}.1:8301` });

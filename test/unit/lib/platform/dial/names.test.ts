@@ -63,7 +63,7 @@ const createResolver = (
   });
 
 describe("host name resolution", () => {
-  it("resolves IP addresses, hosts file entries and localhost while the name server is unresponsive", async () => {
+  it("resolves IP addresses, hosts file entries and localhost while the name server is unresponsive [slow]", async () => {
     const names = createResolver(
       await startNameServer(),
       "options timeout:1",

@@ -127,7 +127,7 @@ describe("Kubernetes API", () => {
     assert.equal(commits.peak, 1);
   });
 
-  it("increments the generation only when the spec changes, and skips the write when nothing changes", async () => {
+  it("increments the generation only when the spec changes, and skips the write when nothing changes [slow]", async () => {
     const path = `${APPS}/deployments/generation`;
     const created = await api.create(`${APPS}/deployments`, buildDeployment("generation"));
     const same = await api.send("PUT", path, buildDeployment("generation"));
@@ -200,7 +200,7 @@ describe("Kubernetes API", () => {
     );
   });
 
-  it("warns about kinds and fields that have no effect, and about unknown fields", async () => {
+  it("warns about kinds and fields that have no effect, and about unknown fields [slow]", async () => {
     const path = "/apis/scheduling.k8s.io/v1/priorityclasses";
     const inert = await api.create(path, { metadata: { name: "q" }, value: 1, spek: {} });
     assert.match(inert.warnings, /unknown field \\"spek\\".*not preempted/);

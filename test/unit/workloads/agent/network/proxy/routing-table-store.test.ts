@@ -13,7 +13,7 @@ import { PublishedService, Task } from "./published-service.ts";
 import { buildEndpoint, HTTP_PORT, TestRouter } from "./test-router.ts";
 
 describeWithLoopbackRange("RoutingTableStore", { timeout: 60_000 }, () => {
-  it("serves ports from the saved table when no server is reachable, unless the file is corrupt or from a newer version", async () => {
+  it("serves ports from the saved table when no server is reachable, unless the file is corrupt or from a newer version [slow]", async () => {
     const directory = createTempDirectory("traffic");
     const file = join(directory, "traffic");
     const host = `${await freeLoopback()}.1`;
@@ -54,7 +54,7 @@ describeWithLoopbackRange("RoutingTableStore", { timeout: 60_000 }, () => {
     removeDirectory(directory);
   });
 
-  it("keeps redirecting to HTTPS when a node starts from the saved table", async (t) => {
+  it("keeps redirecting to HTTPS when a node starts from the saved table [slow]", async (t) => {
     const directory = createTempDirectory("traffic");
     t.after(() => removeDirectory(directory));
     const file = join(directory, "traffic");

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, describe, it } from "node:test";
 import type { DockerCommandContext } from "../../../../src/cli/docker/command.ts";
+import { realClock } from "../../../../src/lib/platform/index.ts";
 import { explain } from "../../../../src/model/index.ts";
 import {
   explainPause,
@@ -379,6 +380,22 @@ it("compose restart fails if a service that was running cannot start again [slow
   const { code, err } = await compose("restart app", project, undefined, { tasks });
   assert.equal(code, 1);
   assert.match(err, /no suitable node; see kvorum why shop_app\nService shop_app has stopped/);
+});
+
+describe("compose down --volumes", () => {
+  it("says how to find a volume that the cluster does not know", async () => {
+    const { err } = await compose("down --volumes", { services: [], tasks: [] });
+    assert.match(err, /^Nothing to remove.*docker volume ls --filter name=shop_$/ms);
+  });
+
+  it("says how to find the container that keeps a volume", async (t) => {
+    t.mock.method(realClock, "now", () => performance.now() * 1_000);
+    const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" };
+    const spec = { Name: "data", LocalName: "shop_data", Labels: {}, Owner };
+    const volumes = [{ id: "v", spec, removing: true, binding: { nodeId: "n", hostname: "h1" } }];
+    const { err } = await compose("down --volumes", { services: [], tasks: [], volumes });
+    assert.match(err, /any container on h1 .*docker ps --all --filter volume=shop_data$/m);
+  });
 });
 
 describe("a task on a removed node", () => {

@@ -288,17 +288,23 @@ describe("network policies across real hosts", { timeout: 600_000 }, () => {
   );
 
   // A pod needs tc even in a cluster without policies, because the first may come at any time.
-  for (const [tool, hostPort, isIsolated] of [
-    ["tc", 7001, false],
-    ["ip6tables-restore", 7002, true],
-  ] as const)
-    clusterTest(`keep a pod from starting while ${tool} fails on its node`, async () => {
+  const FAIL_ON_GATEWAY = '[ "$1" = -n ] && exec "$(which -a tc | tail -n 1)" "$@"';
+  // Only a pod with a host port gets a sandbox container.
+  const FAULTS = [
+    { tool: "tc", where: "its node", hostPort: 7001 },
+    { tool: "tc", where: "its sandbox's gateway port", script: FAIL_ON_GATEWAY, hostPort: 7002 },
+    { tool: "tc", where: "its container's gateway port", script: FAIL_ON_GATEWAY },
+    { tool: "ip6tables-restore", where: "its node", hostPort: 7003, isIsolated: true },
+  ];
+  for (const [at, { tool, where, script = "exit 1", hostPort, isIsolated }] of FAULTS.entries())
+    clusterTest(`keep a pod from starting while ${tool} fails on ${where}`, async () => {
       const { worker } = cluster;
-      const name = `needs-${tool}`;
+      const name = `needs-tool-${at}`;
       // The host has its own mounts, and this directory precedes the system's on the PATH.
       const directory = "/usr/local/sbin";
-      const breakTool = `mount -t tmpfs tmpfs ${directory} && ln -s /bin/false ${directory}/${tool}`;
-      await worker.command("sh", "-c", breakTool);
+      await worker.command("mount", "-t", "tmpfs", "tmpfs", directory);
+      const install = `printf '#!/bin/sh\\n%s\\n' "$1" > "$0" && chmod +x "$0"`;
+      await worker.command("sh", "-c", install, `${directory}/${tool}`, script);
       try {
         await cluster.apply(
           ...(isIsolated ? [buildPolicy(name, selectApp(name))] : []),
@@ -309,7 +315,10 @@ describe("network policies across real hosts", { timeout: 600_000 }, () => {
           reason.test(await cluster.kubectl("describe", "pod", name)),
         );
         const filter = `--filter=label=com.docker.swarm.service.name=${name}`;
-        assert.equal(await worker.engine("ps", "-q", filter, "--filter=ancestor=busybox:1"), "");
+        const listRunning = () => worker.engine("ps", "-q", filter, "--filter=ancestor=busybox:1");
+        // Without a sandbox, each attempt runs the container until the filter has failed.
+        if (hostPort) assert.equal(await listRunning(), "");
+        else await until("the container has stopped", async () => (await listRunning()) === "");
       } finally {
         await worker.command("umount", directory);
       }

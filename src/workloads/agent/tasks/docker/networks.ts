@@ -247,8 +247,9 @@ export class DockerNetworkManager {
   }
 
   /**
-   * Limits the started container that owns a task's network namespace to its own addresses. Rejects
-   * if that fails for a new pod. A Swarm task then runs unfiltered, as it does in Swarm.
+   * Limits the started container that owns a task's network namespace to its own addresses. If that
+   * fails for a new pod, kills the container and rejects with `TaskError`. A Swarm task then runs
+   * unfiltered, as it does in Swarm.
    */
   async confine(work: TaskAssignment, container: string): Promise<void> {
     const shared = this.#shared;
@@ -256,8 +257,10 @@ export class DockerNetworkManager {
     if (shared === undefined || networks.length === 0 || !isConfined(work.task.spec)) return;
     const [overlays, gateway] = await readInterfaces(this.#engine, container, networks);
     const failure = await shared.confine(overlays, gateway);
-    const isPod = work.task.spec.Namespace !== undefined;
-    if (failure !== undefined && isPod && work.task.status.state !== "running") throw failure;
+    const isNewPod = work.task.spec.Namespace !== undefined && work.task.status.state !== "running";
+    if (failure === undefined || !isNewPod) return;
+    await this.#engine.call({ method: "POST", path: `/containers/${container}/kill` });
+    throw new TaskError(failure.message, { cause: failure });
   }
 
   #getResolvers({ spec, ipam }: NetworkRow): readonly string[] {

@@ -237,7 +237,7 @@ describe("a three-server cluster", () => {
     assert.equal(await put(node, "afterwards", "1"), true);
   });
 
-  it("fails with No cluster leader without a quorum but still serves stale reads [slow]", async () => {
+  it("fails with No cluster leader without a quorum but still serves stale reads", async () => {
     const last = follower();
     await cluster.stop(cluster.leader);
     await until("there is no leader", () => last.raft.status().leader === undefined, 60_000, 10);

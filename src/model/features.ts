@@ -2,14 +2,14 @@
 import { KvorumError, UPGRADE_REQUIRED_DETAIL } from "../lib/util/errors.ts";
 
 /** The newest log version that this build can read. Agents announce it when they connect. */
-export const LOG_VERSION = 11;
+export const LOG_VERSION = 12;
 
 /**
  * The last release with the previous data format, and the only one whose servers can share a cluster
  * with this one. A leader raises the cluster to its log version before any other write, so features
  * up to it need no check.
  */
-export const PREVIOUS_RELEASE = { name: "0.8.0", logVersion: 10 } as const;
+export const PREVIOUS_RELEASE = { name: "0.9.0", logVersion: 11 } as const;
 
 /**
  * While this key exists, the cluster keeps the data format of the previous release. The hold is a
@@ -46,73 +46,7 @@ interface Feature {
 }
 
 const FEATURES = {
-  "restores that keep ACLs": {
-    since: 11,
-    storedFields: {
-      "restore/keep.acls": "omit",
-      "restore/keep.origin": "omit",
-      "clusters/origin": "keep",
-    },
-  },
-  "removals that revoke credentials": {
-    since: 11,
-    storedFields: {
-      "clusters/rejoinedAgents": "keep",
-      "clusters/exposed": "keep",
-      "nodes/wasManager": "keep",
-    },
-  },
-  "probes of routes during a rollout": {
-    since: 11,
-    storedFields: {
-      "services/health.hasFailedRoute": "keep",
-      "services/versions.hasFailedRoute": "keep",
-    },
-    rpcFields: {
-      "Swarm.Traffic/signals.requests.probes": "keep",
-      "Swarm.Traffic/signals.requests.revisions.kinds": "keep",
-    },
-  },
-  "answers that agents keep": {
-    since: 11,
-    rpcFields: { "*/options.tracking": "keep" },
-  },
-  "names and messages in the history of keys": {
-    since: 11,
-    storedFields: {
-      "aclTokens/loginIdentity": "keep",
-      // `REPLAY_RULES.attribution` keeps these from older servers.
-      "catalog.history/message": "keep",
-      "catalog.writerNames/id": "keep",
-      "catalog.writerNames/name": "keep",
-      "catalog.writerNames/uses": "keep",
-    },
-    rpcFields: { "*/options.message": "reject" },
-  },
-  "conditional writes of ACL objects": {
-    since: 11,
-    rpcFields: { "*/options.expectedIndex": "keep" },
-  },
-  "one run for each due time": {
-    since: 11,
-    storedFields: { "services/job.dueTimes": "keep" },
-  },
-  "accepted data of volumes": {
-    since: 11,
-    storedFields: {
-      "volumes/backup.data": "keep",
-      "volumes/backup.job.skipsSave": "keep",
-      "volumes/backup.recovery.dataId": "keep",
-      "volumes/backup.recovery.isAdopted": "keep",
-    },
-    rpcFields: {
-      "Backup.Finish/result.dataId": "keep",
-      "Backup.Finish/result.recovery.dataId": "keep",
-      "Backup.FinishRecovery/hasOtherData": "keep",
-      "Backup.Request/skipsSave": "keep",
-      "Swarm.Report/report.volumeData": "keep",
-    },
-  },
+  "stored maintenance": { since: 12 },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export function hasFeature(logVersion: number, name: keyof typeof FEATURES): boolean {

@@ -4,4 +4,4 @@
  */
 export const CONSUL_VERSION = "1.8.7";
 /** Kvorum's version, which must match `package.json`. A new data format needs a new version. */
-export const KVORUM_VERSION = "0.9.0";
+export const KVORUM_VERSION = "0.10.0";

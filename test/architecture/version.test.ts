@@ -19,6 +19,7 @@ const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.7.0": 11,
   "0.8.0": 11,
   "0.9.0": 12,
+  "0.10.0": 13,
 };
 
 describe("the version", () => {

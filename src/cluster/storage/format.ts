@@ -14,7 +14,7 @@ import { readAroundBadBlocks, readWholeFile } from "./read-errors.ts";
  */
 const PLAIN_FORMAT = 1;
 const ENCRYPTED_FORMAT = 2;
-export const LATEST_DATA_FORMAT_VERSION = 12;
+export const LATEST_DATA_FORMAT_VERSION = 13;
 
 export interface DataDirectoryFormat {
   /** The highest log version that data in this directory may have. */

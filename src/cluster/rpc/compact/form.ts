@@ -5,7 +5,7 @@
 export const COMPACT_FORMS_VERSION = 4;
 
 /** The number that the previous release announces. An agent with a lower one is older. */
-export const PREVIOUS_FORMS_VERSION = 3;
+export const PREVIOUS_FORMS_VERSION = 4;
 
 /** The fields of a value by position. */
 export type Packed = readonly unknown[];

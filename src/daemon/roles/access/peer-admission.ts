@@ -81,6 +81,11 @@ export class PeerAdmission implements RpcAdmission {
     );
   }
 
+  /** Whether any machine can join and evade the ACLs, because the gossip key is not enforced. */
+  get leavesAclsOpen(): boolean {
+    return isAclDefaultDeny(this.#config) && !this.#mustProtectAcls && this.#admitsStrangers;
+  }
+
   /** Throws an error with code `permission-denied` if any machine could choose what this one runs. */
   checkMayRunWorkloads(): void {
     if (!this.#admitsStrangers) return;

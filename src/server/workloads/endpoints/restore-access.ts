@@ -1,7 +1,6 @@
 // Keeps a snapshot from granting what its caller, or the holder of an old token, does not have.
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { SnapshotOrigin } from "../../../model/index.ts";
-import { createUpgradeRequiredError, hasFeature } from "../../../model/index.ts";
 import type { ClusterRow } from "../../../model/workload/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { isOwnPast, type KeepOptions, type StateStore } from "../../state/index.ts";
@@ -33,18 +32,12 @@ export function findCluster(rows: Tables["objects"]["rows"]): ClusterRow | undef
 
 /**
  * Decides what a restore keeps. `origin` is missing for a snapshot of Consul or of data format 1.
- * Throws an error with code `unavailable` if the ACLs must stay, but a server could not keep them.
  */
 export function chooseKeptAccess(
-  { state, access, logVersions }: ServerContext,
+  { state }: ServerContext,
   origin: SnapshotOrigin | undefined,
   restoresAcls: boolean,
 ): Omit<KeepOptions, "tokenId"> {
   if (origin === undefined || !isOwnPast(state.workloads.view().cluster, origin)) return { origin };
-  if (restoresAcls) return { acls: "backup" };
-  if (!access.settings.enabled || hasFeature(logVersions.common, "restores that keep ACLs"))
-    return { acls: "current" };
-  const { code, message, detail } = createUpgradeRequiredError("a restore that keeps the ACLs");
-  const remedy = "To get the snapshot's ACLs too, which revives revoked tokens, use -restore-acls";
-  throw new KvorumError(code, `${message}. ${remedy}`, { detail });
+  return { acls: restoresAcls ? "backup" : "current" };
 }

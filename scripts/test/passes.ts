@@ -1,6 +1,5 @@
 // Divides the checks into named passes. See test/README.md.
 import {
-  OLDER_FORMAT_BUILD,
   OLDEST_PEER_BUILD,
   type OldBuild,
   PREVIOUS_BUILD,
@@ -89,7 +88,7 @@ export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
 
 /** The earlier releases to build before a pass starts. */
 export const REQUIRED_BUILDS: Partial<Record<Pass, readonly OldBuild[]>> = {
-  upgrade: [OLDER_FORMAT_BUILD, UNSUPPORTED_PEER_BUILD, OLDEST_PEER_BUILD, PREVIOUS_BUILD],
+  upgrade: [UNSUPPORTED_PEER_BUILD, OLDEST_PEER_BUILD, PREVIOUS_BUILD],
   compatibility: [OLDEST_PEER_BUILD, PREVIOUS_BUILD],
 };
 

@@ -10,23 +10,17 @@ import { cannotRun } from "./missing.ts";
 
 /** The commits of the releases that tests run. `test/fixtures/stored` has the data of the others. */
 const COMMITS = {
-  "0.5.0": "f55b5a88",
-  "0.7.0": "197a4014",
   "0.8.0": "5a91ea50",
+  "0.9.0": "1bcb567b",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
 /** The last build of the previous release. */
-export const PREVIOUS_BUILD: OldBuild = "0.8.0";
+export const PREVIOUS_BUILD: OldBuild = "0.9.0";
 /** The oldest build whose servers can share a cluster with this one. */
-export const OLDEST_PEER_BUILD: OldBuild = "0.8.0";
+export const OLDEST_PEER_BUILD: OldBuild = "0.9.0";
 /** The newest build whose servers cannot. */
-export const UNSUPPORTED_PEER_BUILD: OldBuild = "0.7.0";
-/**
- * The newest build that also has an older data format than `OLDEST_PEER_BUILD`. The handshake
- * refuses it by its log version, whereas only its release gives `UNSUPPORTED_PEER_BUILD` away.
- */
-export const OLDER_FORMAT_BUILD: OldBuild = "0.5.0";
+export const UNSUPPORTED_PEER_BUILD: OldBuild = "0.8.0";
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const CACHE_HOME = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");

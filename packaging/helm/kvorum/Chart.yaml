@@ -1,5 +1,5 @@
 apiVersion: v2
 name: kvorum
 description: Kvorum, a replicated key/value store with service discovery
-version: 0.9.0
-appVersion: 0.9.0
+version: 0.10.0
+appVersion: 0.10.0

@@ -9,12 +9,7 @@ import { PREVIOUS_RELEASE } from "../../../src/model/index.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { readTree } from "../../support/machine.ts";
-import {
-  OLDER_FORMAT_BUILD,
-  OLDEST_PEER_BUILD,
-  oldProgram,
-  UNSUPPORTED_PEER_BUILD,
-} from "../../support/old-builds.ts";
+import { OLDEST_PEER_BUILD, oldProgram, UNSUPPORTED_PEER_BUILD } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
@@ -28,13 +23,8 @@ const ADVICE = RegExp(
 );
 const READY = "Kvorum agent running";
 
-/**
- * Reads what a refused upgrade must not change on a stopped server: its format, term, vote, log and
- * snapshots. A release with the previous format takes part in Raft until it has reported its
- * version, so only the format is certain to stay.
- */
-async function readStoredData({ build }: Scenario, server: ServerProcess): Promise<object> {
-  if (build !== OLDER_FORMAT_BUILD) return { format: readFormat(server) };
+/** Reads the format, term, vote, log and snapshots of a stopped server. */
+async function readStoredData(server: ServerProcess): Promise<object> {
   const raft = join(server.dataDirectory, "raft");
   // Read the records of a copy, because LevelDB rewrites its files whenever it opens them.
   const copy = mkdtempSync(join(server.directory, "log-"));
@@ -47,7 +37,7 @@ async function readStoredData({ build }: Scenario, server: ServerProcess): Promi
 }
 
 /** Runs the Debian package's check, with a `systemctl` that names `agent` as the unit's process. */
-function runPreinst(agent: ServerProcess, installedVersion = "0.7.0") {
+function runPreinst(agent: ServerProcess, installedVersion: string = UNSUPPORTED_PEER_BUILD) {
   const bin = mkdtempSync(join(agent.directory, "bin-"));
   const pid = agent.running ? agent.process.pid : 0;
   writeFileSync(join(bin, "systemctl"), `#!/bin/sh\necho ${pid}\n`, { mode: 0o755 });
@@ -66,14 +56,14 @@ async function upgradeByMistake(scenario: Scenario, count: number): Promise<void
   const upgraded = (await cluster.followers()).slice(0, count);
   await Promise.all(upgraded.map((server) => server.stop()));
   const expectExit = async (server: ServerProcess): Promise<void> => {
-    const [data, starts] = [await readStoredData(scenario, server), countInLog(server, READY)];
+    const [data, starts] = [await readStoredData(server), countInLog(server, READY)];
     assert(starts > 0);
     scenario.start(server, PROGRAM);
     await until(`${server.name} exits`, () => !server.running, 90_000);
     assert.equal((await server.process.exited).code, 1);
     assert.match(server.logTail(3), ADVICE);
     assert.equal(countInLog(server, READY), starts);
-    assert.deepEqual(await readStoredData(scenario, server), data);
+    assert.deepEqual(await readStoredData(server), data);
   };
   await Promise.all(upgraded.map(expectExit));
   for (const server of upgraded) scenario.start(server, old);
@@ -87,7 +77,7 @@ async function upgradeAfterOldServerReturns(scenario: Scenario): Promise<void> {
   const [first, late] = [scenario.server(0), scenario.server(1)];
   await Promise.all(cluster.servers.map((server) => server.stop()));
   assert.equal(runPreinst(first).status, 0);
-  const data = await readStoredData(scenario, first);
+  const data = await readStoredData(first);
   scenario.start(first, PROGRAM);
   await first.waitForHttp();
   scenario.start(late, old);
@@ -107,7 +97,7 @@ async function upgradeAfterOldServerReturns(scenario: Scenario): Promise<void> {
   });
   assert.doesNotMatch(overview, /raft recover/);
   await Promise.all([first.stop(), late.stop()]);
-  assert.deepEqual(await readStoredData(scenario, first), data);
+  assert.deepEqual(await readStoredData(first), data);
   for (const server of cluster.servers) scenario.start(server, PROGRAM);
   await waitUntilHealthy(cluster);
   for (const client of scenario.clients) await scenario.restart(client, PROGRAM);
@@ -125,20 +115,19 @@ async function rollTo(scenario: Scenario, program: string): Promise<void> {
 }
 
 describe("an upgrade from a release that is too old for a rolling upgrade", () => {
-  for (const build of [UNSUPPORTED_PEER_BUILD, OLDER_FORMAT_BUILD])
-    it(`stops at the first server of ${build}, unless all are stopped`, OPTIONS, (t) =>
-      runUpgrade(t, build, async (scenario) => {
-        await scenario.checkClients();
-        const refusal = runPreinst(scenario.server(0));
-        assert.equal(refusal.status, 1);
-        assert.match(refusal.stderr, ADVICE);
-        assert.equal(runPreinst(scenario.server(0), PREVIOUS_RELEASE.name).status, 0);
-        assert.equal(runPreinst(scenario.clients[0] ?? assert.fail()).status, 0);
-        await upgradeByMistake(scenario, 1);
-        await upgradeByMistake(scenario, 2);
-        await upgradeAfterOldServerReturns(scenario);
-      }),
-    );
+  it("stops at the first server, unless all are stopped", OPTIONS, (t) =>
+    runUpgrade(t, UNSUPPORTED_PEER_BUILD, async (scenario) => {
+      await scenario.checkClients();
+      const refusal = runPreinst(scenario.server(0));
+      assert.equal(refusal.status, 1);
+      assert.match(refusal.stderr, ADVICE);
+      assert.equal(runPreinst(scenario.server(0), PREVIOUS_RELEASE.name).status, 0);
+      assert.equal(runPreinst(scenario.clients[0] ?? assert.fail()).status, 0);
+      await upgradeByMistake(scenario, 1);
+      await upgradeByMistake(scenario, 2);
+      await upgradeAfterOldServerReturns(scenario);
+    }),
+  );
 
   it("rolls through the oldest supported release", OPTIONS, async (t) => {
     const bridge = await oldProgram(t, OLDEST_PEER_BUILD);
@@ -163,7 +152,7 @@ describe("an upgrade from a release that is too old for a rolling upgrade", () =
   });
 
   it("lets servers start beside an old one, once the data format has risen", OPTIONS, async (t) => {
-    const old = await oldProgram(t, OLDER_FORMAT_BUILD);
+    const old = await oldProgram(t, UNSUPPORTED_PEER_BUILD);
     if (old === undefined) return;
     const autopilot = { server_stabilization_time: "100ms", cleanup_dead_servers: false };
     const config = { engine: "none", autopilot };

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { KVORUM_VERSION, PREVIOUS_RELEASE } from "../../../src/model/index.ts";
-import { OLDER_FORMAT_BUILD, UNSUPPORTED_PEER_BUILD } from "../../support/old-builds.ts";
+import { UNSUPPORTED_PEER_BUILD } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -47,8 +47,8 @@ describe("an upgrade with all servers stopped", () => {
     }),
   );
 
-  it(`refuses a client agent of ${OLDER_FORMAT_BUILD} until it is upgraded`, OPTIONS, (t) =>
-    runUpgrade(t, OLDER_FORMAT_BUILD, async (scenario) => {
+  it(`refuses a client agent of ${UNSUPPORTED_PEER_BUILD} until it is upgraded`, OPTIONS, (t) =>
+    runUpgrade(t, UNSUPPORTED_PEER_BUILD, async (scenario) => {
       const client = scenario.clients[0] ?? assert.fail();
       await until("the old client writes", () => client.api.put("before", "value"));
       await upgradeWithOutage(scenario, []);

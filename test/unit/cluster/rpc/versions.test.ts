@@ -44,7 +44,7 @@ describe("a peer's log version", () => {
   it("includes a feature of this release only if it is the current one", () => {
     const versions = [PREVIOUS_RELEASE.logVersion, LOG_VERSION];
     assert.deepEqual(
-      versions.map((version) => hasFeature(version, "restores that keep ACLs")),
+      versions.map((version) => hasFeature(version, "stored maintenance")),
       [false, true],
     );
   });

@@ -96,7 +96,7 @@ describe("openDataDirectory", () => {
 
     await assert.rejects(openDataDirectory(bench), {
       code: "disk",
-      message: /: format 99 is newer than 12\. Run the newer version/,
+      message: /: format 99 is newer than 13\. Run the newer version/,
     });
     await writeFile(join(bench.directory, "format.json"), '{"version":1}');
     await using _data = await openDataDirectory(bench); // the failed open released the lock

@@ -87,7 +87,7 @@ export type AclWriteRequest =
 export interface ResolvedTokenPermissions {
   /** The token's public ID. */
   readonly accessorId: string;
-  /** See `getTokenName`. Servers of 0.8.0 omit it. */
+  /** See `getTokenName`. */
   readonly tokenName?: string | undefined;
   readonly isManagement: boolean;
   /**

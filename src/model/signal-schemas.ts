@@ -55,7 +55,7 @@ const requestSchema = record<RequestSignal>({
   failed: nonNegativeIntSchema,
   verdict,
   isActive: optional(booleanSchema),
-  cause: optional(oneOf("no-task", "unreachable", "timeout", "server-error")),
+  cause: optional(oneOf("no-task", "unreachable", "timeout", "server-error", "broken")),
   isBroken: optional(booleanSchema),
   revisions: optional(list(revisionSchema)),
   probes: optional(list(probeSchema)),

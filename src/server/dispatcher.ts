@@ -17,7 +17,6 @@ import {
   getCaller,
   getMethodFlow,
   getWriteId,
-  LOG_VERSION,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
@@ -403,8 +402,8 @@ function findVersionError(
   { leadership, logVersions, raft, rpc }: ServerContext,
   method: MethodName,
 ): KvorumError | undefined {
-  const isUpgraded = logVersions.common >= LOG_VERSION;
-  if (isUpgraded || leadership.view.leader !== undefined || isLocalMethod(method)) return undefined;
+  if (logVersions.hasMinimum || leadership.view.leader !== undefined || isLocalMethod(method))
+    return undefined;
   const advice = rpc.outdatedServers.findAdvice(raft.status().configuration.servers);
   if (advice === undefined) return undefined;
   return new KvorumError("unavailable", advice, { detail: UPGRADE_REQUIRED_DETAIL });

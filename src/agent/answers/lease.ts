@@ -12,7 +12,7 @@ import {
 
 /** A lookup renews a lease of this age in the background, so that the next need not wait. */
 const RENEW_AFTER_MS = 700;
-/** Limits the renewals that fail, as all do on a server of 0.8.0. */
+/** The longest pause between renewals that fail. */
 const MAX_RETRY_DELAY_MS = 30_000;
 /** An agent without lookups for this long gives up its tracker. */
 const IDLE_MS = 5 * 60_000;

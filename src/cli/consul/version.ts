@@ -35,7 +35,7 @@ export const versionCommand: Command = {
       const response = await client.json("GET", "/v1/agent/version", { query: { kvorum: "" } });
       const version = asString(asJsonObject(response)["Kvorum"]);
       return version === ""
-        ? failCommand(terminal, `${errorPrefix}: it is not Kvorum 0.8.0 or later`)
+        ? failCommand(terminal, `${errorPrefix}: it reports no version of Kvorum`)
         : printVersion(escapeControlCharacters(version), format, terminal);
     });
   },

@@ -1,7 +1,7 @@
 import { groupBy } from "../../lib/util/collections/maps.ts";
 import type { UpgradeStatus } from "../../model/index.ts";
 
-/** Lists the servers by release, as in `0.9.0 on a, b; 0.8.0 on c`. */
+/** Lists the servers by release, as in `0.10.0 on a, b; 0.9.0 on c`. */
 export function formatServerVersions(upgrade: UpgradeStatus): string {
   const getVersion = (name: string): string =>
     upgrade.OtherVersions?.find(({ Name }) => Name === name)?.Version ?? upgrade.Version;

@@ -100,10 +100,8 @@ export class OutgoingCalls {
       const isPaged = isPagedMethod(method);
       const formNumber = isCompact ? CALL_FORMS.findIndex((each) => each.method === method) : -1;
       const form = formNumber < 0 ? undefined : CALL_FORMS[formNumber];
-      const fields: unknown[] =
+      const fields =
         form === undefined ? [id, method, request] : [id, formNumber, form.packRequest(request)];
-      // A server of the previous release sends pages only to a caller that asks with these fields.
-      if (isPaged) fields.push(true, true);
       const body = encodeMessage(fields, "Request");
       const deadline = this.#deadlines.add(options.timeoutMs, () =>
         this.#abort(id, new KvorumError("timeout", "rpc call timed out")),

@@ -105,7 +105,7 @@ export class RpcTransport implements AsyncDisposable {
     this.#metrics = createRpcMetrics(platform.metrics);
     this.#protocolErrors = new ProtocolErrorLog(platform.clock, this.#logger);
     this.#deadlines = new DeadlineScheduler(platform.clock);
-    this.outdatedServers = new OutdatedServers(platform.clock, this.#deadlines, this.#logger);
+    this.outdatedServers = new OutdatedServers(platform.clock, this.#logger);
     this.#links = new RpcConnectionTable(options.maxConnectionsPerHost ?? 0, this.#metrics);
     this.#dialer = new Dialer(options, (connection, to) => {
       const link = new RpcConnection(this.#host, connection, to);
@@ -495,7 +495,7 @@ export class RpcTransport implements AsyncDisposable {
       const rejection = this.#guard?.reject({ hello, certificate: link.peer });
       if (rejection !== undefined) return rejection;
       if ((link.dialed ?? hello).purpose === "cluster")
-        return this.outdatedServers.check(hello, link);
+        return this.outdatedServers.check(hello, link.isOutdated);
       return link.isOutdated ? describeOutdatedAgent(hello) : undefined;
     }
     if (mayRequestCertificate(this.#security, link.peer, hello)) {
@@ -523,7 +523,6 @@ export class RpcTransport implements AsyncDisposable {
       this.#dialer.opened(link);
       return;
     }
-    this.outdatedServers.verifyRelease(link, hello);
     const moved = this.#peers.attach(link, hello);
     this.#dialer.opened(link);
     link.sendAddressBook(this.#peers.addressBook.listAnnounced());

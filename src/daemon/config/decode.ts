@@ -24,14 +24,6 @@ export class ConfigError extends KvorumError {
   }
 }
 
-/** The settings of the previous release that no longer exist, each with its upgrade step. */
-const REMOVED_SETTINGS: ReadonlyMap<string, string> = new Map([
-  [
-    "telemetry.store_problems_only",
-    "it was removed in 0.9.0. Delete it, and select problems by the metric's label `code`",
-  ],
-]);
-
 interface DecodeContext {
   readonly unknown: string[];
   readonly wrong: string[];
@@ -65,13 +57,10 @@ export function decodeConfig(raw: JsonValue, format: "json" | "hcl"): SettingsTr
         .join("\n")}`,
     );
   if (context.unknown.length > 0)
-    throw new ConfigError(formatErrorList(context.unknown.map(describeUnknownKey)));
+    throw new ConfigError(
+      formatErrorList(context.unknown.map((key) => `invalid config key ${key}`)),
+    );
   return decoded;
-}
-
-function describeUnknownKey(key: string): string {
-  const step = REMOVED_SETTINGS.get(key);
-  return `invalid config key ${key}${step === undefined ? "" : `: ${step}`}`;
 }
 
 function decodeObject(

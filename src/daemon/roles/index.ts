@@ -1,7 +1,5 @@
 export type { PoolMember } from "../../cluster/gossip/index.ts";
-export { isAclDefaultDeny } from "./access/caller-policy.ts";
 export { withDefaultToken } from "./access/default-token.ts";
-export { isLoopbackIp } from "./access/peer-networks.ts";
 export { type AgentIdentity, SWARM_DOMAIN } from "./agent-security.ts";
 export { type AutoConfigResult, runAutoConfig } from "./certificates/auto-config.ts";
 export { parseCertificateLifetimeMs } from "./certificates/certificate-expiry.ts";
@@ -12,7 +10,6 @@ export {
   toSignedCertificate,
 } from "./certificates/certificate-signer.ts";
 export { runRenewalLoop } from "./certificates/renewal.ts";
-export { getPendingCertificate } from "./https.ts";
 export { subscribeToServerAvailable } from "./local-agent.ts";
 export { hasOtherVoter } from "./membership/leave.ts";
 export { buildMetricsOptions } from "./metric-options.ts";
@@ -33,4 +30,3 @@ export { runStartChecks, type StartOptions } from "./start-checks.ts";
 export { listRestrictions } from "./start-restrictions.ts";
 export { openNodeStorage } from "./storage.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";
-export { parseConfiguredWatches } from "./watches.ts";

@@ -1,7 +1,7 @@
-import type { GossipService } from "../../cluster/gossip/index.ts";
-import type { RaftNode } from "../../cluster/raft/index.ts";
+import { type GossipService, PSK_TAG } from "../../cluster/gossip/index.ts";
+import type { RaftConfigurationServer, RaftNode } from "../../cluster/raft/index.ts";
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
-import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { type Clock, ConnectError, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { LOCAL_WRITE, LOG_VERSION, PREVIOUS_RELEASE } from "../../model/index.ts";
@@ -27,19 +27,16 @@ interface UpgradeCheckDeps {
 export async function checkUpgradeIsSupported(deps: UpgradeCheckDeps): Promise<void> {
   const { storage, raft, rpc, lan, clock } = deps;
   const { logVersion: ownLogVersion = LOG_VERSION } = storage;
-  if (ownLogVersion >= LOG_VERSION) return;
+  // A server that cannot read this one's data is a leftover of an earlier upgrade.
+  if (ownLogVersion >= PREVIOUS_RELEASE.logVersion) return;
   const { servers } = raft.status().configuration;
   const peers = servers.filter(({ id }) => id !== rpc.self.id);
-  // With a gossip key, only gossip can tell that a server must be dialed without it.
+  // With a gossip key, only gossip can tell that a server is too old to prove it.
   const deadline = clock.now() + GOSSIP_WAIT_MS;
   while (peers.length > 0 && lan?.encrypted && lan.members().length < 2 && clock.now() < deadline)
     await sleepUnlessAborted(clock, GOSSIP_POLL_MS);
-  // The handshake records each server that is too old.
-  await Promise.all(peers.map(({ address }) => rpc.greet(address).catch(crashOnBug)));
-  await rpc.outdatedServers.waitForReleases();
-  // A server that cannot read this one's data is a leftover of an earlier upgrade.
-  const minLogVersion = ownLogVersion < PREVIOUS_RELEASE.logVersion ? 0 : ownLogVersion;
-  const advice = rpc.outdatedServers.findAdvice(peers, minLogVersion);
+  await Promise.all(peers.map((peer) => probeServer(deps, peer)));
+  const advice = rpc.outdatedServers.findAdvice(peers);
   if (advice === undefined) return;
   // If the others have upgraded the cluster while this server was down, the old one is a leftover.
   const request = { options: LOCAL_WRITE };
@@ -47,10 +44,31 @@ export async function checkUpgradeIsSupported(deps: UpgradeCheckDeps): Promise<v
   const clusterVersions = await Promise.all(
     peers.map((peer) => rpc.call(peer, "Status.LogVersion", request, options).catch(crashOnBug)),
   );
-  const upgradedVersion = Math.max(ownLogVersion + 1, PREVIOUS_RELEASE.logVersion);
-  if (clusterVersions.some((version) => (version ?? 0) >= upgradedVersion)) return;
+  if (clusterVersions.some((version) => (version ?? 0) >= PREVIOUS_RELEASE.logVersion)) return;
   throw new KvorumError(
     "config",
     `${advice}. This server's earlier version can still open its data`,
   );
+}
+
+/**
+ * Records a server in `outdatedServers` if it is too old. The handshake does so by itself, except for
+ * a server that drops the connection because it cannot prove the gossip key.
+ */
+async function probeServer(
+  { rpc, lan }: UpgradeCheckDeps,
+  { id, address }: RaftConfigurationServer,
+): Promise<void> {
+  try {
+    await rpc.greet(address);
+  } catch (error) {
+    crashOnBug(error);
+    // Gossip lists a stopped server as alive for some seconds.
+    if (error instanceof ConnectError || !lan?.encrypted) return;
+    const member = lan
+      .members()
+      .find(({ status, tags }) => status === "alive" && tags.get("id") === id);
+    if (member !== undefined && !member.tags.has(PSK_TAG))
+      rpc.outdatedServers.check({ id, name: member.name }, true);
+  }
 }

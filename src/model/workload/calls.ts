@@ -165,8 +165,6 @@ export interface NodeReport {
   readonly volumeSizes?:
     | readonly { readonly localName: string; readonly bytes: number }[]
     | undefined;
-  /** Nodes set this. Without it, a leader of 0.8.0 accepts a shutdown that a restore canceled. */
-  readonly restartsRestoredTasks?: boolean | undefined;
   readonly statuses: readonly { readonly taskId: string; readonly status: TaskStatus }[];
 }
 

@@ -100,7 +100,6 @@ const nodeReport = record<NodeReport>({
   ),
   volumeDirectory: optional(record({ volumeId: stringSchema, directoryId: stringSchema })),
   volumeSizes: optional(list(record({ localName: stringSchema, bytes: finiteNumberSchema }))),
-  restartsRestoredTasks: optional(booleanSchema),
   // The schema accepts any string as the task state, because the handler validates it.
   statuses: list(
     record({
@@ -247,9 +246,6 @@ export const WORKLOAD_METHODS = {
       busy: list(stringSchema),
       closed: optional(dictionary(stringSchema)),
       signals: optional(trafficSignalsSchema),
-      partial: optional(booleanSchema),
-      extended: optional(booleanSchema),
-      routeOptions: optional(booleanSchema),
       nodesDigest: optional(stringSchema),
       waitMs: finiteNumberSchema,
     },

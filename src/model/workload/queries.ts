@@ -138,8 +138,6 @@ export interface ClusterInventory {
   }[];
   /** The names of the networks, without the predefined ones. */
   readonly networks: readonly string[];
-  /** Always true. Without it, the CLI of 0.8.0 sends no images or project files. */
-  readonly supportsDeliveries?: boolean;
   /** The deliveries that services need. */
   readonly deliveries?: readonly DeliveryRedundancy[];
 }

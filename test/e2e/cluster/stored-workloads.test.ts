@@ -18,7 +18,7 @@ const FIXTURES = join(ROOT, "test", "fixtures", "stored");
 const FORMATS = [
   ...["4", "5", "6", "6-0.3.4", "7", "8", "9", "9-a09e5dec"],
   ...["10", "10-job-runs", "10-f55b5a88", "11", "11-3d65b4e1", "11-recovered", "11-197a4014"],
-  ...["11-rotated", "11-5a91ea50", "12"],
+  ...["11-rotated", "11-5a91ea50", "12", "12-1bcb567b"],
 ];
 /** The address in the stored certificates and Raft configuration. */
 const ADDRESS = "10.77.0.1";
@@ -252,6 +252,18 @@ async function checkMaintenance(server: ServerProcess, expected: Expected): Prom
   });
 }
 
+/** Checks the maintenance of `search`, which was started on its agent. */
+async function checkLocalMaintenance(server: ServerProcess, expected: Expected): Promise<void> {
+  server.api.token = expected.managementToken;
+  const listNotes = async () => {
+    const checks = await server.api.json("GET", "/v1/health/checks/search");
+    return (checks as { Notes: string }[]).map(({ Notes }) => Notes);
+  };
+  assert.deepEqual(await until("the catalog lists the checks", listNotes), ["Reindexing"]);
+  await server.api.json("PUT", "/v1/agent/service/maintenance/search?enable=false");
+  await until("the maintenance has ended", async () => (await listNotes()).length === 0);
+}
+
 /** Checks a volume that was adopted while its restore hook ran. */
 async function checkPendingHook(server: ServerProcess, expected: Expected): Promise<void> {
   server.api.token = expected.managementToken;
@@ -303,6 +315,9 @@ inNamespace(
 
     it("keeps a maintenance that was started through the catalog, and ends it there", () =>
       withArchive("12", "data", checkMaintenance));
+
+    it("keeps a maintenance that was started on the agent, and ends it there", () =>
+      withArchive("12-1bcb567b", "data", checkLocalMaintenance));
 
     it("keeps the restore hook of an adopted volume pending", () =>
       withArchive("12-volumes", "data", checkPendingHook));

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { cpSync, mkdtempSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
@@ -127,6 +128,18 @@ describe("an upgrade from a release that is too old for a rolling upgrade", () =
       await upgradeByMistake(scenario, 2);
       await upgradeAfterOldServerReturns(scenario);
     }),
+  );
+
+  it("stops at the first server of a cluster with a gossip key", OPTIONS, (t) =>
+    runUpgrade(
+      t,
+      UNSUPPORTED_PEER_BUILD,
+      async (scenario) => {
+        await upgradeByMistake(scenario, 1);
+        await upgradeByMistake(scenario, 2);
+      },
+      { encrypt: randomBytes(32).toString("base64") },
+    ),
   );
 
   it("rolls through the oldest supported release", OPTIONS, async (t) => {

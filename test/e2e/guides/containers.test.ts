@@ -10,7 +10,7 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import { ROOT, readProjectFile } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { oldProgram } from "../../support/old-builds.ts";
+import { oldProgram, PREVIOUS_BUILD } from "../../support/old-builds.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { findCurrentProgram } from "../../support/programs.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
@@ -246,15 +246,19 @@ describe("the guide to containers", { timeout: 900_000 }, () => {
     assert.equal(await admitsWithoutKey(), false);
   });
 
-  it("adds the key to a cluster of 0.8.0 while it takes writes", async (t) => {
+  it("upgrades a cluster without a key, and adds one, while it takes writes", async (t) => {
     if (MISSING !== undefined || daemon === undefined) return cannotRun(t, MISSING ?? "Docker");
-    const program = await oldProgram(t, "0.8.0");
+    const program = await oldProgram(t, PREVIOUS_BUILD);
     if (program === undefined) return;
     const release = dirname(dirname(program));
     await buildImage(daemon, join(directory, "old"), "kvorum:old", release);
     await run("docker compose down --volumes && rm -rf backups && : > .env");
     const oldFile = join(release, "packaging/compose/compose.yaml");
-    await run(`KVORUM_IMAGE=kvorum:old docker compose --file ${oldFile} up --wait`);
+    const keyless = join(directory, "keyless.yaml");
+    const command = ["touch", "/gossip/none.hcl"];
+    writeFileSync(keyless, JSON.stringify({ services: { "gossip-key": { command } } }));
+    const files = `--project-directory . --file ${oldFile} --file ${keyless}`;
+    await run(`KVORUM_IMAGE=kvorum:old docker compose ${files} up --wait`);
     const writer = start("upgrade-writer", "bash", ["-c", WRITER]);
     await waitForWrites(writer, 10);
     await follow("Replace the containers");

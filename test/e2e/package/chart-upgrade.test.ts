@@ -11,7 +11,12 @@ import { UPGRADE_HOLD_KEY } from "../../../src/model/features.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { inNamespace } from "../../support/in-namespace.ts";
 import { API_SERVER_TOOLS, startApiServer } from "../../support/kube-apiserver.ts";
-import { buildOldRelease, oldProgram } from "../../support/old-builds.ts";
+import {
+  buildOldRelease,
+  type OldBuild,
+  oldProgram,
+  PREVIOUS_BUILD,
+} from "../../support/old-builds.ts";
 import { createTempDirectory, RunningProgram, removeDirectory } from "../../support/processes.ts";
 import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
 import { until, untilSucceeds } from "../../support/until.ts";
@@ -22,6 +27,8 @@ const [HELM = "helm", KUBECTL = "kubectl"] = ["helm", "kubectl"].map((name) =>
 );
 const TOOLS = [HELM, KUBECTL, ...API_SERVER_TOOLS];
 const SERVERS = [2, 1, 0];
+/** The last build whose chart installs a release without a gossip key. */
+const KEYLESS_CHART_BUILD: OldBuild = "0.8.0";
 
 interface Variable {
   readonly name: string;
@@ -183,7 +190,7 @@ class Release implements AsyncDisposable {
 }
 
 // The namespace has no route to the registry.
-await buildOldRelease("0.8.0");
+for (const build of [KEYLESS_CHART_BUILD, PREVIOUS_BUILD]) await buildOldRelease(build);
 
 inNamespace("the chart manages the gossip key", { file: import.meta.url, tools: TOOLS }, () =>
   describe("the chart's gossip key", { timeout: 800_000 }, () => {
@@ -243,11 +250,12 @@ inNamespace("the chart manages the gossip key", { file: import.meta.url, tools: 
       await release.upgrade("--set=gossip.step=2");
     });
 
-    it("is added to a release of 0.8.0 in three steps, and the first can be undone", async (t) => {
-      const previous = await oldProgram(t, "0.8.0");
-      if (previous === undefined) return;
+    it("is added to a release without one in three steps, and the first can be undone", async (t) => {
+      const previous = await oldProgram(t, PREVIOUS_BUILD);
+      const keyless = await oldProgram(t, KEYLESS_CHART_BUILD);
+      if (previous === undefined || keyless === undefined) return;
       await using release = new Release("old");
-      await release.helm("install", join(dirname(dirname(previous)), CHART));
+      await release.helm("install", join(dirname(dirname(keyless)), CHART));
       await release.start(previous);
       await release.holdUpgrade();
       await assert.rejects(release.upgrade("--set=gossip.step=3"), /gossip.step=1 first/);

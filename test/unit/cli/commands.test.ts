@@ -149,7 +149,7 @@ describe("version -agent", () => {
     assert.match((await kvorum(["version", "-agent"], agent)).out, /^Kvorum v9\.1\.0\n/);
     const { code, err } = await kvorum(["version", "-agent"], agent);
     assert.equal(code, 1);
-    assert.match(err, /not Kvorum 0\.8\.0 or later/);
+    assert.match(err, /reports no version of Kvorum/);
   });
 });
 

@@ -3,7 +3,6 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
-import { CHANGED_DEFAULTS } from "../../../src/daemon/lifecycle/changed-defaults.ts";
 import { START_CHECKS } from "../../../src/daemon/roles/start-checks.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
@@ -24,8 +23,6 @@ const VALID = { code: 0, out: "Configuration is valid!\n", err: "" };
 const SERVER = { server: true, encrypt: KEY };
 const JOINS = { retry_join: ["10.0.0.2"] };
 const DENY = { acl: { enabled: true, default_policy: "deny", enable_token_persistence: true } };
-const WATCH = { type: "key", key: "a", args: ["true"] };
-const REPOSITORY = { repository: "/repository", password_file: "/password" };
 
 /** Writes the settings, in which `$DIR` stands for the new directory, and returns that directory. */
 function prepare(settings: Settings, files: Files = {}): string {
@@ -70,12 +67,6 @@ describe("validate, for a configuration that would not start", () => {
       assert.equal(code, START_CHECKS[name].input === "files" ? 0 : 1);
     });
   }
-
-  it("gives the step for a removed setting", async () => {
-    const { code, err } = await validate({ telemetry: { store_problems_only: true } });
-    assert.match(err, /store_problems_only: it was removed in 0\.9\.0\. Delete it/);
-    assert.equal(code, 1);
-  });
 });
 
 describe("validate, for ACLs that deny by default", () => {
@@ -152,56 +143,4 @@ describe("validate, for an agent that would start with a restriction", () => {
   it("is silent for an agent that is in no cluster yet", async () => {
     assert.deepEqual(await validate({ ui: true }), VALID);
   });
-});
-
-describe("validate, for a changed default", () => {
-  const bucket = { directory: "s3://backups/store" };
-  const open = { client_addr: "0.0.0.0" };
-  const samples: Readonly<
-    Record<keyof typeof CHANGED_DEFAULTS, { meets: Settings; choice: Settings; isManager?: true }>
-  > = {
-    continuousBackup: {
-      meets: { ...SERVER, backup: bucket },
-      choice: { backup: { ...bucket, continuous: true } },
-    },
-    olderVolumeBackups: {
-      meets: { ...SERVER, backup: REPOSITORY },
-      choice: { backup: { ...REPOSITORY, retain_days: 0 } },
-    },
-    savedTokens: {
-      meets: { acl: { enabled: true } },
-      choice: { acl: { enabled: true, enable_token_persistence: false } },
-    },
-    watchesAtStart: {
-      meets: { watches: [{ ...WATCH, fire_on_start: false }, WATCH] },
-      choice: {
-        watches: [
-          { ...WATCH, fire_on_start: true },
-          { type: "event", args: ["true"] },
-        ],
-      },
-    },
-    administrators: { meets: open, choice: { http_config: { allow_admin_from: [] } } },
-    webPages: {
-      meets: { ...open, ...DENY, encrypt: KEY, ui: true },
-      choice: { http_config: { allowed_hosts: [] } },
-    },
-    dnsCache: {
-      meets: { dns_config: { use_cache: true } },
-      choice: { dns_config: { use_cache: true, cache_max_age: "10s" } },
-    },
-    issuedHttps: { meets: { ports: { https: 8501 } }, choice: { ports: {} }, isManager: true },
-  };
-  for (const name of Object.keys(CHANGED_DEFAULTS) as (keyof typeof CHANGED_DEFAULTS)[])
-    it(`reports ${name} until the configuration chooses, or the upgrade is over`, async () => {
-      const { meets, choice, isManager } = samples[name];
-      const install = (settings: Settings): string =>
-        isManager ? addManagerData(prepare(settings)) : prepare(settings, HAS_RUN);
-      const directory = install(meets);
-      const err = `Changed in 0.9.0: ${CHANGED_DEFAULTS[name].message}\n`;
-      assert.deepEqual(await validateIn(directory), { ...VALID, err });
-      assert.deepEqual(await validateIn(install({ ...meets, ...choice })), VALID);
-      writeFileSync(join(directory, "data/format.json"), '{"version":12,"encrypted":false}');
-      assert.deepEqual(await validateIn(directory), VALID);
-    });
 });

@@ -12,9 +12,6 @@ export const EPOCH_TAG = "epoch";
 /** A hidden tag that is `server` on Kvorum's servers, and `relay` on its migrating clients. */
 export const KVORUM_ROLE_TAG = "kvorum";
 
-/** A tag that only servers of 0.8.0 set and read. */
-const BACKUP_DIRECTORY_TAG = "backup";
-
 /** Marks a dev agent that has tried its join addresses, and may start a cluster. */
 export const DEV_CANDIDATE_TAG = "dev";
 
@@ -26,7 +23,6 @@ export const MAINTENANCE_TAG = "maint";
 
 /** The tags that member listings omit. */
 export const HIDDEN_TAGS: readonly string[] = [
-  BACKUP_DIRECTORY_TAG,
   CLUSTER_ID_TAG,
   DEV_CANDIDATE_TAG,
   EPOCH_TAG,

@@ -42,9 +42,9 @@ export interface RequestSignal extends RequestCounts {
   readonly verdict: OutcomeVerdict;
   /** True if a request has arrived in the last few seconds. */
   readonly isActive?: boolean | undefined;
-  /** The cause of the latest failure. Servers of 0.8.0 refuse a report with any other value. */
-  readonly cause?: Exclude<RequestFailure, "broken"> | undefined;
-  /** True if the `server-error` was a response that broke off. */
+  /** The cause of the latest failure. */
+  readonly cause?: RequestFailure | undefined;
+  /** Nodes send `broken` as `server-error` with this flag, because servers of 0.9.0 refuse it. */
   readonly isBroken?: boolean | undefined;
   /** Absent unless a route has sent requests to the tasks of a service. */
   readonly revisions?: readonly RevisionRequests[] | undefined;

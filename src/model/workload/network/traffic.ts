@@ -159,10 +159,6 @@ export interface RoutingUpdateRequest {
   /** Maps published ports, such as `8080/tcp`, to the reason why they are not open on the node. */
   readonly closed?: Readonly<Record<string, string>> | undefined;
   readonly signals?: TrafficSignals | undefined;
-  /** Nodes set these three, because a leader of 0.8.0 sends a reduced table without them. */
-  readonly partial?: boolean | undefined;
-  readonly extended?: boolean | undefined;
-  readonly routeOptions?: boolean | undefined;
   /**
    * Digest of the node address list that the caller has cached, or empty if it has none. Setting
    * this field requests the list.

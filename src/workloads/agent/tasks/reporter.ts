@@ -102,7 +102,6 @@ export class TaskStatusReporter {
           port.report({
             nodeId,
             description,
-            restartsRestoredTasks: true,
             statuses: statuses.map(([taskId, status]) => ({ taskId, status })),
           }),
         );

@@ -98,5 +98,5 @@ function* listInventory({ view, spareCopies }: QueryContext): Generator<void, Cl
     yield;
   }
   const deliveries = spareCopies?.describe() ?? [];
-  return { nodes, networks, supportsDeliveries: true, deliveries };
+  return { nodes, networks, deliveries };
 }

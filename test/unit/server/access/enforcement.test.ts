@@ -416,7 +416,7 @@ describe("a server with ACLs [slow]", { timeout: 120_000 }, () => {
     const { nodeId } = await admit("10.0.0.3");
     const poll = async (token: string) =>
       node.backend.call("Swarm.Traffic", {
-        ...{ nodeId, seen: "", busy: [], extended: true, waitMs: 0 },
+        ...{ nodeId, seen: "", busy: [], waitMs: 0 },
         options: { ...WRITE, token },
       });
     const rules = `operator = "read"

@@ -361,9 +361,6 @@ export class TrafficRouter implements AsyncDisposable {
           silentPorts: this.#neighborCheck.silent,
           ...port.getSignals?.(),
         },
-        partial: true,
-        extended: true,
-        routeOptions: true,
         nodesDigest,
         waitMs: pauseMs,
       });

@@ -1,6 +1,5 @@
 import { listResources } from "../../../../model/index.ts";
 import type { Ingress, IngressClass } from "../../../../model/kubernetes/index.ts";
-import type { Labels } from "../../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { recordWarning } from "../events.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
@@ -13,26 +12,19 @@ import {
 } from "./known-classes.ts";
 
 const DEFAULT_CLASS_ANNOTATION = "ingressclass.kubernetes.io/is-default-class";
-/** Marks the routes whose class was checked. Without it, a leader of 0.8.0 serves any class. */
-const CLASS_LABEL = "kvorum.io/ingress-class";
 
-/**
- * Returns the labels of an Ingress's route, or `undefined` if Kvorum does not serve its class. An
- * unknown class gets an event.
- */
-export function admitIngressClass(pass: ReconcileContext, ingress: Ingress): Labels | undefined {
+/** Reports whether Kvorum serves the class of an Ingress. An unknown class gets an event. */
+export function admitIngressClass(pass: ReconcileContext, ingress: Ingress): boolean {
   const name =
     ingress.spec.ingressClassName ||
     ingress.metadata.annotations?.[CLASS_ANNOTATION] ||
     findDefaultClass(pass, ingress)?.metadata.name;
-  const labels = { [CLASS_LABEL]: name ?? "" };
-  if (name === undefined) return labels;
+  if (name === undefined) return true;
   const found = pass.get("IngressClass", name);
-  if (found !== undefined)
-    return found.spec?.controller === INGRESS_CONTROLLER ? labels : undefined;
-  if (BUILT_IN_CLASSES.includes(name)) return labels;
+  if (found !== undefined) return found.spec?.controller === INGRESS_CONTROLLER;
+  if (BUILT_IN_CLASSES.includes(name)) return true;
   recordWarning(pass, ingress, "UnknownClass", describeUnknownClass(name).Text);
-  return undefined;
+  return false;
 }
 
 /** Stores another controller's default class in a new Ingress, which it might otherwise ignore. */

@@ -7,7 +7,6 @@ import type {
 } from "../../../../model/kubernetes/index.ts";
 import {
   closeRoute,
-  type Labels,
   listRouteHosts,
   type RouteRow,
   type RouteRule,
@@ -36,8 +35,7 @@ import { getEndpointName } from "./services.ts";
  */
 export function reconcileIngress(pass: ReconcileContext): void {
   const ingress = pass.get("Ingress", pass.name);
-  const labels = ingress && admitIngressClass(pass, ingress);
-  if (ingress === undefined || labels === undefined) {
+  if (ingress === undefined || !admitIngressClass(pass, ingress)) {
     // Withdraw the addresses only once, because the status now belongs to another controller.
     const current = pass.get("Ingress", pass.name);
     if (current !== undefined && pass.listOwned("routes").length > 0)
@@ -45,7 +43,7 @@ export function reconcileIngress(pass: ReconcileContext): void {
     pass.syncRow("routes", undefined);
     return;
   }
-  const wanted = translateIngress(pass, ingress, labels);
+  const wanted = translateIngress(pass, ingress);
   const spec = claimHosts(pass, ingress, wanted);
   pass.syncRow("routes", spec);
   reportClosedRules(pass, ingress, spec);
@@ -106,7 +104,7 @@ function reportMissingSecrets(pass: ReconcileContext, ingress: Ingress): void {
   }
 }
 
-function translateIngress(pass: ReconcileContext, ingress: Ingress, labels: Labels): RouteSpec {
+function translateIngress(pass: ReconcileContext, ingress: Ingress): RouteSpec {
   const { namespace } = pass;
   const { rules = [], tls = [], defaultBackend } = ingress.spec;
   const { settings, shared } = readIngressOptions(pass, ingress);
@@ -143,7 +141,6 @@ function translateIngress(pass: ReconcileContext, ingress: Ingress, labels: Labe
   return {
     Name: qualifyName(namespace, ingress.metadata.name),
     Labels: {
-      ...labels,
       ...buildCanaryLabels(settings.isCanary, ingress.metadata.annotations),
       ...buildRedirectLabels(settings),
       ...buildLoosePathLabels(ingress, settings, restrictsAccess(shared)),

@@ -18,13 +18,7 @@ import {
 import { generateUuid } from "../../../../server/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { withForeignDefaultClass } from "../network/ingress-classes.ts";
-import {
-  withAnnotation,
-  withDefaultTolerations,
-  withMetadata,
-  withoutAnnotation,
-} from "../objects.ts";
-import { readPolicy } from "../pod-security/policy.ts";
+import { withDefaultTolerations, withMetadata } from "../objects.ts";
 import { getQosClass } from "../pod-status.ts";
 import { listLimits, withDefaultResources } from "../quotas/limit-ranges.ts";
 import { markExternalClass } from "../storage/external-provisioners.ts";
@@ -144,19 +138,6 @@ export function bumpGenerationIfSpecChanged(
     return object;
   const generation = (before?.metadata.generation ?? 0) + 1;
   return withMetadata(object, { generation });
-}
-
-/**
- * Adds the annotation without which a server of 0.8.0 ignores a restriction. This release never reads
- * it, but such a server can lead during an upgrade, or return after one that was held.
- */
-export function markForPreviousRelease(object: AnyKubeObject): AnyKubeObject {
-  if (["LimitRange", "NetworkPolicy", "ResourceQuota"].includes(object.kind))
-    return withAnnotation(object, "kvorum.io/enforced", "true");
-  if (object.kind !== "Namespace") return object;
-  const key = "kvorum.io/pod-security-enforced";
-  const hasPolicy = readPolicy(object, "enforce") !== undefined;
-  return hasPolicy ? withAnnotation(object, key, "true") : withoutAnnotation(object, key);
 }
 
 export function withStatus(object: object, status: unknown): AnyKubeObject {

@@ -48,7 +48,6 @@ import { withOptInMark } from "./namespace-labels.ts";
 import { findPodSecurityDenial, withPodSecurityOwner } from "./pod-security.ts";
 import {
   bumpGenerationIfSpecChanged,
-  markForPreviousRelease,
   prepareCreate,
   prepareStatusUpdate,
   prepareUpdate,
@@ -117,7 +116,7 @@ export function planWrite(
   if (denial !== undefined) throw createForbiddenError(target, denial);
   const trusted = withAddressTrust(allocated, before, privileges);
   const named = withNameSuffixMark(trusted, before, privileges);
-  const marked = markForPreviousRelease(withOptInMark(view, named, before, privileges));
+  const marked = withOptInMark(view, named, before, privileges);
   const owned = withPodSecurityOwner(marked, before, privileges);
   const object = bumpGenerationIfSpecChanged(withLimitOwner(owned, before, privileges), before);
   const definition = asDefinition(object);

@@ -123,16 +123,6 @@ describe("tasks after a restore", { timeout: 600_000 }, () => {
   beforeEach(setUp);
   afterEach(tearDown);
 
-  it("sets restartsRestoredTasks when it reports that a task has shut down", async () => {
-    const row = await run(task({ Image: "a" }));
-    servers.assign({ ...row, desiredState: "shutdown" });
-    await servers.reached(row.id, "shutdown");
-    const report = servers.reports.find(({ statuses }) =>
-      statuses.some(({ status }) => status.state === "shutdown"),
-    );
-    assert.equal(report?.restartsRestoredTasks, true);
-  });
-
   it("starts a task again that is restored while the node is still removing it [slow]", async () => {
     const row = await run(task(SLEEP));
     let release: (() => void) | undefined;

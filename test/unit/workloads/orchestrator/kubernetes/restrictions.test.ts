@@ -238,24 +238,6 @@ describe("the restrictions of a namespace [slow]", () => {
       requests: { cpu: "1", memory: "1Mi" },
     });
   });
-
-  for (const [kind, object, annotation] of [
-    ["LimitRange", {}, "kvorum.io/enforced"],
-    ["NetworkPolicy", {}, "kvorum.io/enforced"],
-    ["ResourceQuota", {}, "kvorum.io/enforced"],
-    ["Namespace", { metadata: { labels } }, "kvorum.io/pod-security-enforced"],
-  ] as const)
-    it(`include a new ${kind} for a leader of the previous release`, async () => {
-      await using swarm = await start();
-      await swarm.run(500);
-      const target = { kind, namespace: kind === "Namespace" ? "" : "default", name: "new" };
-      const request = { target, object, seen: 0, status: false, dryRun: false };
-      const privileges = { allowsHost: true, isOperator: true, canRegister: () => true };
-      const writing = writeObject(swarm.context, request, privileges);
-      await swarm.run(500);
-      await writing;
-      assert.equal(swarm.get(kind, "new")?.metadata.annotations?.[annotation], "true");
-    });
 });
 
 it("routes to listed pods, and to other addresses only with host access [slow]", async () => {

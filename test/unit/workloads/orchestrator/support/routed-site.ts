@@ -55,7 +55,7 @@ export interface SiteOptions {
   readonly update?: Partial<UpdateConfig>;
   /** Returns the method and path of a visit. By default, no two visits have the same path. */
   readonly getName?: (sequence: number) => string;
-  /** If false, the proxies report no more than those of 0.8.0. */
+  /** If false, the proxies send no probes. */
   readonly canProbe?: boolean;
 }
 

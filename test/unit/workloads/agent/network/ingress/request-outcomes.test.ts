@@ -8,6 +8,7 @@ import { buffer } from "node:stream/consumers";
 import { afterEach, beforeEach, it } from "node:test";
 import type { MonotonicMs } from "../../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../../src/lib/util/scope.ts";
+import { trafficSignalsSchema } from "../../../../../../src/model/signal-schemas.ts";
 import { HANG_TIMEOUT_MS, type IngressRoute } from "../../../../../../src/model/workload/index.ts";
 import { freeLoopback } from "../../../../../support/addresses.ts";
 import { describeWithLoopbackRange } from "../../../../../support/missing.ts";
@@ -79,6 +80,9 @@ describeWithLoopbackRange("the outcomes of routed requests", () => {
     const { signal, revision } = await getReport();
     assert.deepEqual([signal.failed, signal.cause, signal.isBroken], [1, "server-error", true]);
     assert.deepEqual([revision.succeeded, revision.failed], [[0], [1]]);
+    // The next release sends the cause itself.
+    const decoded = trafficSignalsSchema({ requests: [{ ...signal, cause: "broken" }] }, "signals");
+    assert.equal(decoded.requests?.[0]?.cause, "broken");
   });
 
   it("counts a reset HTTP/2 stream as a failure", async () => {

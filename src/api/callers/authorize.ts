@@ -127,7 +127,14 @@ export async function isAdministrator(
 }
 
 /** Headers by which a proxy says that it acts for another client. */
-const PROXY_HEADERS = ["forwarded", "via", "x-forwarded-for", "x-real-ip"];
+const PROXY_HEADERS = [
+  ...["forwarded", "via", "x-real-ip"],
+  ...["x-forwarded-for", "x-forwarded-host", "x-forwarded-proto"],
+];
+
+function findProxyHeader({ headers }: RequestOrigin): string | undefined {
+  return PROXY_HEADERS.find((name) => name in headers);
+}
 
 /**
  * Decides on a change of this agent's membership or backup directory, after its ACL check has failed
@@ -143,7 +150,7 @@ export async function authorizeRecovery(
     throw aclError;
   const { headers, socket } = request;
   const isRelayed =
-    PROXY_HEADERS.some((name) => name in headers) || "origin" in headers || isBrowser(headers);
+    findProxyHeader(request) !== undefined || "origin" in headers || isBrowser(headers);
   if (isRelayed || !(await isFromRootOrOwnUser(socket))) {
     if (aclError.code === "permission-denied") throw aclError;
     const remedy = "Without a leader, run the command with sudo on the node itself";
@@ -155,13 +162,16 @@ export async function authorizeRecovery(
 /** Returns the reason for denying administrative access, or `undefined` for an administrator. */
 async function findRejection(
   policy: CallerAuthorizationPolicy,
-  { socket }: RequestOrigin,
+  request: RequestOrigin,
 ): Promise<string | undefined> {
-  const { remoteAddress = "" } = socket;
-  const owner = await getConnectionOwner(socket);
-  const isListed =
-    owner.kind !== "health-check" && matchesAnySubnet(policy.adminNetworks, remoteAddress);
-  return isListed ? undefined : describeUnprivileged(owner, remoteAddress);
+  const { remoteAddress = "" } = request.socket;
+  const owner = await getConnectionOwner(request.socket);
+  if (owner.kind !== "health-check" && matchesAnySubnet(policy.adminNetworks, remoteAddress))
+    return undefined;
+  // The owner of a proxy's connection says nothing about the proxy's client.
+  const header = findProxyHeader(request);
+  if (header === undefined) return describeUnprivileged(owner, remoteAddress);
+  return `This request comes through a proxy, as its header ${header} shows: call the agent directly, or use ACLs that deny by default. If the proxy admits only administrators, add its address to http_config.allow_admin_from`;
 }
 
 function describeUnprivileged(owner: ConnectionOwner, address: string): string | undefined {

@@ -16,14 +16,17 @@ export type RequestOrigin = Pick<IncomingMessage, "headers" | "socket">;
 
 /** Throws an error with code `permission-denied` if a page of an untrusted site sent the request. */
 export function rejectUntrustedSite(sites: TrustedSites, { headers, socket }: RequestOrigin): void {
-  const site = findUntrustedSite({ headers, isTls: "encrypted" in socket }, sites);
-  if (site === undefined) return;
-  const remedy = "If you trust that site, add its host name to http_config.allowed_hosts";
-  throw new KvorumError(
-    "permission-denied",
-    `Permission denied: web pages of ${site} may not use this endpoint. ${remedy}`,
-  );
+  const refusal = findSiteRefusal({ headers, isTls: "encrypted" in socket }, sites);
+  if (refusal !== undefined)
+    throw new KvorumError("permission-denied", `Permission denied: ${refusal}`);
 }
+
+function describeUntrustedSite(site: string): string {
+  return `web pages of ${site} may not use this endpoint. If you trust that site, add its host name to http_config.allowed_hosts`;
+}
+
+const HIDDEN_SITE_REFUSAL =
+  "web pages of another site may not use this endpoint. That page hides its address (no Referer), so enter the link in the address bar instead";
 
 /** The websites that are allowed to call the API from a browser. */
 export interface TrustedSites {
@@ -44,30 +47,40 @@ interface BrowserRequest {
 }
 
 /**
- * Returns the untrusted site on whose behalf a browser sent the request, or `undefined` if the
+ * Returns why a request that a browser sent for an untrusted site is refused, or `undefined` if the
  * request comes from a trusted page or from a client that is not a browser.
  *
  * After DNS rebinding a page is same-origin with the agent and can set most headers, including
  * `X-Forwarded-*`. It cannot set `Host`, `Origin` or `Sec-Fetch-*`, and it cannot use HTTPS,
  * because the certificate of the agent or its proxy does not match the page's name.
  */
-function findUntrustedSite(
+function findSiteRefusal(
   { headers, isTls }: BrowserRequest,
   sites: TrustedSites,
 ): string | undefined {
   if (sites.allowedHosts.includes("*")) return undefined;
-  const { origin = "", host = "" } = headers;
-  if (origin !== "") return isTrustedOrigin(origin, headers, sites) ? undefined : origin;
+  const { origin = "", host = "", referer = "" } = headers;
+  if (origin !== "")
+    return isTrustedOrigin(origin, headers, sites) ? undefined : describeUntrustedSite(origin);
 
   // Browsers omit Origin from same-origin GET requests and from navigations.
   const fetchSite = headers["sec-fetch-site"];
-  if (fetchSite === "cross-site" || fetchSite === "same-site") return "another site";
+  if (fetchSite === "cross-site" || fetchSite === "same-site") {
+    // A page can withhold its Referer, but cannot name another site in it.
+    const page = parseUrl(referer);
+    if (page === undefined) return HIDDEN_SITE_REFUSAL;
+    if (matchesAny(page.hostname, sites.allowedHosts)) return undefined;
+    return describeUntrustedSite(page.origin);
+  }
   if (!isBrowser(headers)) return undefined;
   const isHttps =
     isTls || /\bhttps\b/i.test(`${headers["x-forwarded-proto"]} ${headers["forwarded"]}`);
   if (isHttps && fetchSite !== undefined) return undefined;
   const name = parseUrl(`http://${host}`)?.hostname ?? "";
-  return isOwnName(name, sites) || matchesAny(name, sites.allowedHosts) ? undefined : host;
+  if (isOwnName(name, sites) || matchesAny(name, sites.allowedHosts)) return undefined;
+  const isOnlySign = fetchSite === undefined && headers["accept-language"] !== undefined;
+  const hint = ". A program that is not a browser can omit its Accept-Language header instead";
+  return describeUntrustedSite(host) + (isOnlySign ? hint : "");
 }
 
 function isTrustedOrigin(
@@ -107,12 +120,13 @@ function isServerSideFetch(headers: IncomingHttpHeaders): boolean {
 }
 
 /**
- * Returns whether a host name refers to this agent. IP addresses and `localhost` always qualify,
- * because they are immune to DNS rebinding.
+ * Returns whether a host name refers to this agent. IP addresses, `localhost` and names without a
+ * dot, such as that of a Compose service, always qualify, because public DNS cannot rebind them.
  */
 function isOwnName(name: string, { ownNames }: TrustedSites): boolean {
   return (
     isIP(name.replace(/^\[|\]$/g, "")) !== 0 ||
+    /^[^.]+$/.test(name) ||
     matchesAny(name, ["localhost", "*.localhost", ...ownNames])
   );
 }

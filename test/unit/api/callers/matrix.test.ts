@@ -293,6 +293,25 @@ describe("cross-site request protection", () => {
       false,
       { ...sameOrigin, host: "site.example:8500", origin: "http://site.example:8500" },
     ],
+    [
+      "a program with Accept-Language under a name without a dot",
+      true,
+      { host: "consul:8500", "accept-language": "en" },
+    ],
+    ...(
+      [
+        ["an allowed site", true, "https://ui.example.com/runbook"],
+        ["another site", false, "https://site.example/ui.example.com"],
+        ["a site that has the node's name", false, "http://node1:3000/"],
+      ] as const
+    ).map(
+      ([site, expected, referer]) =>
+        [
+          `a link from ${site}`,
+          expected,
+          { ...browser, "sec-fetch-site": "cross-site", referer },
+        ] as const,
+    ),
     ["a name that only begins like the node's", false, { ...browser, host: "node1.site.example" }],
     ["a name that only ends like an allowed one", false, { ...browser, host: "evilcorp.example" }],
   ];

@@ -32,7 +32,7 @@ export const REFUSED_SETTINGS: Readonly<Record<keyof typeof START_CHECKS, Refuse
     error: MISSING_FILE_ERROR,
   },
   admission: {
-    settings: { acl: { enabled: true, default_policy: "deny" } },
+    settings: { acl: { enabled: true, default_policy: "deny" }, retry_join: ["127.0.0.1:1"] },
     error: /ACLs deny by default, but any machine could join.*gossip key/,
   },
 };

@@ -43,6 +43,7 @@ export async function startGossip(
       compress: true,
       streamTimeoutMs: settings.timing.streamTimeoutMs,
       findSourceRefusal: settings.findSourceRefusal,
+      findOwnerRefusal: settings.findOwnerRefusal,
     },
     {
       onDatagram: (from, messages) => pool?.onDatagram(from, messages),

@@ -1,5 +1,6 @@
 import type { Connection, ConnectionHandlers, Platform } from "../../lib/platform/index.ts";
-import { ConnectError } from "../../lib/platform/index.ts";
+import { ConnectError, parseAddress } from "../../lib/platform/index.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { StreamMessage } from "./core/index.ts";
 import type { Keyring } from "./keyring.ts";
@@ -19,9 +20,12 @@ export interface GossipTransportDeps {
   readonly compress: boolean;
   readonly streamTimeoutMs: number;
   readonly findSourceRefusal?: GossipSettings["findSourceRefusal"];
+  readonly findOwnerRefusal?: GossipSettings["findOwnerRefusal"];
 }
 
 const NO_BYTES = new Uint8Array();
+/** The time that a refused peer gets to read the reason. */
+const REFUSED_STREAM_TIMEOUT_MS = 1_000;
 
 export interface StreamReply {
   readonly response: StreamMessage | undefined;
@@ -47,6 +51,8 @@ export class StreamServer {
 
   accept(connection: Connection): ConnectionHandlers {
     const { metrics, platform, keyring, streamTimeoutMs } = this.#deps;
+    const sourceRefusal = this.#deps.findSourceRefusal?.(parseAddress(connection.remote).host);
+    if (sourceRefusal !== undefined) return this.#refuseSource(connection, sourceRefusal);
     metrics.tcpAccept.add(1);
     this.#open++;
     const reader = new StreamReader(keyring.decryption);
@@ -62,6 +68,18 @@ export class StreamServer {
       bufferedBytes = 0;
     };
     if (this.#open > MAX_INBOUND_STREAMS) this.#rejectOverload(connection);
+    const ownerRefusal = this.#deps.findOwnerRefusal?.(connection);
+    if (ownerRefusal !== undefined) {
+      connection.pause();
+      const admit = (refusal: string | undefined): void => {
+        if (refusal !== undefined && !done) {
+          done = true;
+          this.#refuse(connection, refusal);
+        }
+        connection.resume();
+      };
+      runInBackground(ownerRefusal.then(admit), () => connection.destroy());
+    }
     return {
       onData: (bytes) => {
         if (done) return;
@@ -83,6 +101,19 @@ export class StreamServer {
         deadline[Symbol.dispose]();
       },
     };
+  }
+
+  /** Tells a stranger why it is refused. Its stream takes none of the members' share. */
+  #refuseSource(connection: Connection, refusal: string): ConnectionHandlers {
+    const { clock } = this.#deps.platform;
+    const deadline = clock.after(REFUSED_STREAM_TIMEOUT_MS, () => connection.destroy());
+    this.#refuse(connection, refusal);
+    return { onData: () => undefined, onClose: () => deadline[Symbol.dispose]() };
+  }
+
+  #refuse(connection: Connection, error: string): void {
+    this.#deps.log.warn("source", "Refused a gossip message", { from: connection.remote, error });
+    this.#respond(connection, { kind: "error", error });
   }
 
   #rejectOverload(connection: Connection): void {
@@ -210,20 +241,21 @@ export function sendStreamRequest(
         },
         deps.source,
       )
-      .then(
-        (connection) => {
-          open = connection;
-          if (settled) return connection.destroy();
-          const bytes = encodeStream(message, { compress, sealing: keyring.encryption });
-          metrics.tcpSent.add(bytes.length);
-          connection.write(bytes);
-        },
-        (error: unknown) =>
-          settle(
-            error instanceof KvorumError
-              ? error
-              : new KvorumError("unavailable", getErrorMessage(error), { cause: error }),
-          ),
+      .then(async (connection) => {
+        open = connection;
+        const refusal = await deps.findOwnerRefusal?.(connection);
+        if (settled) return connection.destroy();
+        if (refusal !== undefined) return settle(new KvorumError("unavailable", refusal));
+        const bytes = encodeStream(message, { compress, sealing: keyring.encryption });
+        metrics.tcpSent.add(bytes.length);
+        connection.write(bytes);
+      })
+      .catch((error: unknown) =>
+        settle(
+          error instanceof KvorumError
+            ? error
+            : new KvorumError("unavailable", getErrorMessage(error), { cause: error }),
+        ),
       );
   });
 }

@@ -58,12 +58,7 @@ export class GossipTransport implements AsyncDisposable {
     const server = new StreamServer(deps, (message) => handlers.onStream(message));
     const { host, port } = parseAddress(bind);
     for (let tries = 1; ; tries++) {
-      const listener = await network.listen(bind, (connection) => {
-        if (admitSource(parseAddress(connection.remote).host, deps))
-          return server.accept(connection);
-        connection.destroy();
-        return { onData: () => undefined, onClose: () => undefined };
-      });
+      const listener = await network.listen(bind, (connection) => server.accept(connection));
       const bound = port === 0 ? parseAddress(listener.address).port : port;
       try {
         const socket = await network.bindDatagrams(formatAddress(host, bound), {

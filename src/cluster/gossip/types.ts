@@ -1,3 +1,4 @@
+import type { Connection } from "../../lib/platform/index.ts";
 import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
 import type { GossipTiming, LamportTime, SerfStatus } from "./core/index.ts";
 
@@ -95,6 +96,13 @@ export interface GossipSettings {
   readonly guard?: MergeGuard | undefined;
   /** Returns why the messages from an IP address are dropped, or `undefined` to accept them. */
   readonly findSourceRefusal?: ((ip: string) => string | undefined) | undefined;
+  /**
+   * Resolves to the reason to refuse the owner of a stream's other end, if there is one. Returns no
+   * promise if the owner does not matter.
+   */
+  readonly findOwnerRefusal?:
+    | ((connection: Connection) => Promise<string | undefined> | undefined)
+    | undefined;
   /** Path of the Serf snapshot used for automatic rejoin. If unset, no state is saved. */
   readonly snapshotFile?: string | undefined;
   /** Rejoin even after a graceful leave (`rejoin_after_leave`). */

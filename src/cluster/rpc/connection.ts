@@ -7,6 +7,7 @@ import {
   type TlsHandshaker,
   type TlsPeer,
 } from "../../lib/platform/index.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import {
   KEY_MISMATCH_DETAIL,
@@ -33,6 +34,7 @@ import {
   decodeHello,
   encodeHello,
   type HelloMessage,
+  type KeyClaim,
   rejectConsulProtocol,
 } from "./hello.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
@@ -134,7 +136,10 @@ export class RpcConnection {
     this.#watch = host.deadlines.add(host.helloTimeoutMs, () =>
       this.fail(new KvorumError("unavailable", "Handshake timed out")),
     );
-    if (dialed !== undefined) this.#startHandshake(dialed);
+    const ownerRefusal = host.admission?.findOwnerRefusal(connection);
+    if (ownerRefusal !== undefined)
+      runInBackground(this.#admitOwner(ownerRefusal), (error) => this.fail(error as Error));
+    else if (dialed !== undefined) this.#startHandshake(dialed);
   }
 
   readonly handlers: ConnectionHandlers = {
@@ -275,11 +280,26 @@ export class RpcConnection {
       : new KvorumError("unavailable", `${reason}: ${this.remote}`);
   }
 
+  /** Neither sends nor reads anything until the owner of the other end is known. */
+  async #admitOwner(verdict: Promise<string | undefined>): Promise<void> {
+    this.#connection.pause();
+    const refusal = await verdict;
+    this.#connection.resume();
+    if (this.#closed) return;
+    if (refusal !== undefined) {
+      this.#host.unreadable(this.remote, refusal);
+      this.#rejectPeer(refusal);
+    } else if (this.dialed !== undefined) this.#startHandshake(this.dialed);
+  }
+
   /** Sends the hello, but only after the server has proved its certificate or key, if it must. */
   #startHandshake(dialed: DialTarget): void {
     const { security, admission } = this.#host;
-    const sendHello = (): void =>
-      this.#outbox.urgent(FRAME_KIND.hello, encodeHello(this.#host.self(dialed.purpose)));
+    const sendHello = (): void => {
+      const binding = this.#peer?.channelBinding;
+      const keyProof = binding && admission?.proveKey(dialed.purpose, binding);
+      this.#sendHello(dialed.purpose, keyProof && { keyProof });
+    };
     if (!security.verifyOutgoing) {
       const key = admission?.selectKey(dialed);
       if (key === undefined) sendHello();
@@ -294,6 +314,26 @@ export class RpcConnection {
       this.#host.insecure(this.remote, problem);
       this.#rejectPeer(problem, { detail: UNTRUSTED_SERVER_DETAIL });
     });
+  }
+
+  #sendHello(purpose: ConnectionPurpose, claim: KeyClaim | undefined): void {
+    this.#outbox.urgent(FRAME_KIND.hello, encodeHello(this.#host.self(purpose), claim));
+  }
+
+  /**
+   * Records the gossip key on which a session with certificates rests, so that both ends follow
+   * its rotation. A trusted certificate admits a peer by itself, whatever happens to the key.
+   */
+  #recordProvedKey({ purpose }: HelloMessage, claim: KeyClaim): string | undefined {
+    const peer = this.#peer;
+    if (peer?.channelBinding === undefined) return undefined;
+    const proof = peer.verifyError === undefined ? undefined : claim.keyProof;
+    const keyId =
+      this.dialed === undefined
+        ? proof && this.#host.admission?.verifyKeyProof(purpose, peer.channelBinding, proof)
+        : claim.keyId;
+    if (keyId !== undefined) this.#peer = { ...peer, keyId };
+    return keyId;
   }
 
   /** Answers a peer's TLS handshake, which `first` begins. */
@@ -335,6 +375,7 @@ export class RpcConnection {
   }
 
   #onData(bytes: Buffer, isBorrowed = false): void {
+    if (this.#reason !== undefined) return;
     this.#lastReceivedAt = this.#host.clock.now();
     try {
       if (!this.#receivedData && this.#peer === undefined && bytes[0] === TLS_HANDSHAKE) {
@@ -404,7 +445,8 @@ export class RpcConnection {
     }
     if (kind !== FRAME_KIND.hello)
       throw new KvorumError("corrupt", `Cannot read handshake: frame ${kind} came first`);
-    const { hello, isCompact, logVersion, isOutdated } = decodeHello(body);
+    const { hello, claim, isCompact, logVersion, isOutdated } = decodeHello(body);
+    const keyId = this.#recordProvedKey(hello, claim);
     this.#logVersion = logVersion;
     this.#isOutdated = isOutdated;
     const rejection = this.#host.refuse(hello, this);
@@ -416,7 +458,7 @@ export class RpcConnection {
     this.#isCompact = isCompact;
     this.#reader.setLimit(limits.MAX_FRAME_BYTES);
     if (this.dialed === undefined)
-      this.#outbox.urgent(FRAME_KIND.hello, encodeHello(this.#host.self("cluster")));
+      this.#sendHello("cluster", keyId === undefined ? undefined : { keyId });
     this.#watchSilence();
     this.#host.opened(this, hello);
   }

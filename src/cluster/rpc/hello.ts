@@ -36,6 +36,14 @@ export interface HelloMessage {
   readonly address: string;
 }
 
+/** The part of a hello that proves the gossip key inside a TLS session with certificates. */
+export interface KeyClaim {
+  /** From the dialing agent: an HMAC of the session's channel binding under its key. */
+  readonly keyProof?: Uint8Array | undefined;
+  /** From the accepting server: the ID of the key, if that proof has admitted the peer. */
+  readonly keyId?: string | undefined;
+}
+
 /**
  * Consul agents start a connection with one type byte: 1 for Raft, 2 and 4 for RPC, 3 and 7 for
  * TLS, 5 for snapshots, and 6 and 8 for other uses.
@@ -55,13 +63,14 @@ export function rejectConsulProtocol(first: Uint8Array): void {
   );
 }
 
-export function encodeHello(hello: HelloMessage): Buffer {
+export function encodeHello(hello: HelloMessage, claim?: KeyClaim): Buffer {
   return encodeMsgpack({
     magic: MAGIC,
     version: RPC_PROTOCOL_VERSION,
     forms: COMPACT_FORMS_VERSION,
     logVersion: LOG_VERSION,
     ...hello,
+    ...claim,
   });
 }
 
@@ -71,6 +80,7 @@ export function encodeHello(hello: HelloMessage): Buffer {
  */
 export function decodeHello(bytes: Uint8Array): {
   readonly hello: HelloMessage;
+  readonly claim: KeyClaim;
   /** Whether the peer has the same compact forms. */
   readonly isCompact: boolean;
   /** The peer's log version, or 0 if it announces none. */
@@ -90,6 +100,8 @@ export function decodeHello(bytes: Uint8Array): {
     name,
     datacenter,
     address,
+    keyProof,
+    keyId,
   } = value as Readonly<Record<string, unknown>>;
   if (peerMagic !== MAGIC || !isPurpose(purpose)) throw invalidHelloError();
   if (version !== RPC_PROTOCOL_VERSION)
@@ -109,7 +121,11 @@ export function decodeHello(bytes: Uint8Array): {
   const hello = { purpose, id: asNodeId(id), name, datacenter, address };
   const isOutdated =
     logVersion < PREVIOUS_RELEASE.logVersion || Number(forms) < PREVIOUS_FORMS_VERSION;
-  return { hello, isCompact: forms === COMPACT_FORMS_VERSION, logVersion, isOutdated };
+  const claim = {
+    keyProof: keyProof instanceof Uint8Array ? keyProof : undefined,
+    keyId: typeof keyId === "string" ? keyId : undefined,
+  };
+  return { hello, claim, isCompact: forms === COMPACT_FORMS_VERSION, logVersion, isOutdated };
 }
 
 /**

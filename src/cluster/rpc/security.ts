@@ -1,4 +1,4 @@
-import type { PskContext, TlsContext, TlsPeer } from "../../lib/platform/index.ts";
+import type { Connection, PskContext, TlsContext, TlsPeer } from "../../lib/platform/index.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import type { ConnectionPurpose, DialTarget, HelloMessage } from "./hello.ts";
 
@@ -112,6 +112,19 @@ export interface RpcAdmission {
   getAcceptedKeys(): PskContext | undefined;
   /** Returns the key for a connection without certificates, or `undefined` for plaintext. */
   selectKey(to: DialTarget): PskContext | undefined;
+  /** Returns the proof of the key for a TLS session with certificates, if there is a key. */
+  proveKey(purpose: ConnectionPurpose, channelBinding: Uint8Array): Uint8Array | undefined;
+  /** Returns the ID of the key that a peer has proved, or `undefined` if the proof is wrong. */
+  verifyKeyProof(
+    purpose: ConnectionPurpose,
+    channelBinding: Uint8Array,
+    proof: Uint8Array,
+  ): string | undefined;
+  /**
+   * Resolves to the reason to refuse the owner of the connection's other end, if there is one.
+   * Returns no promise if the owner does not matter.
+   */
+  findOwnerRefusal(connection: Connection): Promise<string | undefined> | undefined;
   /** Returns why the connection must be closed, or `undefined` to accept it. */
   findRefusal(request: AdmissionRequest): string | undefined;
 }

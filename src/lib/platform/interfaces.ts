@@ -1,4 +1,5 @@
 import type { Brand } from "../util/brand.ts";
+import type { ConnectionOwner } from "./net/connection-owner.ts";
 import type { EngineTransport } from "./net/engine-transport.ts";
 import type { TlsHandshaker, TlsPeer } from "./net/tls-handshake.ts";
 import type { JobSupervisor } from "./time/jobs.ts";
@@ -63,6 +64,8 @@ export interface Connection {
    * fails, the connection closes with the error. Simulated connections do not implement this.
    */
   secure?(handshake: TlsHandshakeOptions): void;
+  /** Asks the kernel who owns the other end. Simulated connections do not implement this. */
+  identifyOwner?(): Promise<ConnectionOwner>;
   /** Returns what the kernel has recently measured. `now` is the monotonic time. */
   measureLink?(now: number): LinkQuality | undefined;
 }

@@ -156,7 +156,10 @@ export class SimConnection implements Connection {
       if (peer === undefined) {
         this.#close(new Error("TLS handshake failed"));
         this.#peer?.lost();
-      } else if (!this.#closed) onSecure(peer);
+      } else if (!this.#closed) {
+        const channelBinding = Buffer.from([this.local, this.remote].sort().join(" "));
+        onSecure("keys" in own ? peer : { ...peer, channelBinding });
+      }
     };
     this.write(Buffer.concat([TLS_HELLO, Buffer.from(serverName)]));
     if (first === undefined) this.#onServerHello = finish;

@@ -5,7 +5,12 @@ import type {
   RpcAdmission,
   RpcTransport,
 } from "../../../cluster/rpc/index.ts";
-import { type PskContext, parseAddress } from "../../../lib/platform/index.ts";
+import {
+  type Connection,
+  type ConnectionOwner,
+  type PskContext,
+  parseAddress,
+} from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { unmapIpv4Address } from "../../../lib/util/net/ip.ts";
 import { matchesAnySubnet } from "../../../lib/util/net/subnet.ts";
@@ -27,9 +32,15 @@ const REMEDIES =
   "Give all agents a gossip key (encrypt, from `kvorum keygen`) or certificates, or name the networks that you trust in serf_lan_allowed_cidrs";
 const FIRST_STEP =
   "A running cluster adds a key in three steps, which the manual describes under Gossip keys";
+const ACLS_NEED_PROOF =
+  "ACLs deny by default, but any machine could join this cluster as a server and read every key and token";
 const KEY_REQUIRED = "The gossip key is required here (encrypt, encrypt_verify_outgoing)";
 
+/** The value of the gossip tag `psk` with which a member says that it can always prove its key. */
+export const PROVES_KEY_IN_TLS = "2";
+
 export type PeerAdmissionConfig = PeerNetworkConfig & Pick<RuntimeConfig, "access">;
+type Purpose = DialTarget["purpose"];
 type TlsState = Pick<AgentTlsManager, "current" | "allowsAutoEncrypt">;
 type Pools = Readonly<Record<PoolKind, { members(): readonly PoolMember[] } | undefined>>;
 
@@ -72,18 +83,14 @@ export class PeerAdmission implements RpcAdmission {
     this.#rpc?.applyKeyChange();
   }
 
-  /** Throws an error with code `config` if any machine could join, and so evade the ACLs. */
-  checkProtectsAcls(): void {
-    if (!this.#mustProtectAcls || !this.#admitsStrangers) return;
-    throw new KvorumError(
-      "config",
-      `ACLs deny by default, but any machine could join this cluster as a server and read every key and token. ${REMEDIES}. ${FIRST_STEP}`,
-    );
+  /** Whether the agent listens for other machines, but refuses them all to protect its ACLs. */
+  get refusesOtherMachines(): boolean {
+    return this.#isReachableByStrangers && this.#isOpen && this.#mustProtectAcls;
   }
 
   /** Whether any machine can join and evade the ACLs, because the gossip key is not enforced. */
   get leavesAclsOpen(): boolean {
-    return isAclDefaultDeny(this.#config) && !this.#mustProtectAcls && this.#admitsStrangers;
+    return isAclDefaultDeny(this.#config) && this.#admitsStrangers;
   }
 
   /** Throws an error with code `permission-denied` if any machine could choose what this one runs. */
@@ -98,26 +105,49 @@ export class PeerAdmission implements RpcAdmission {
   /** Returns why a peer's IP address is refused, or `undefined` if it is not. */
   findAddressRefusal(pool: PoolKind, ip: string): string | undefined {
     if (!this.#isOpen) return undefined;
-    // An agent that must protect its ACLs becomes open only by a reload, or between two swarms.
-    const unnamed = this.#mustProtectAcls ? LOOPBACK_PEERS : this.#defaultNetworks;
-    const { subnets, refusal } = this.#namedNetworks[pool] ?? unnamed;
+    const named = this.#namedNetworks[pool];
+    const protectsAcls = named === undefined && this.#mustProtectAcls;
+    const { subnets, refusal } = named ?? (protectsAcls ? LOOPBACK_PEERS : this.#defaultNetworks);
     if (matchesAnySubnet(subnets, ip)) return undefined;
-    return `The address ${unmapIpv4Address(ip)} is ${refusal}. Use a gossip key (encrypt) or certificates, or add its network to serf_${pool}_allowed_cidrs`;
+    const address = unmapIpv4Address(ip);
+    if (protectsAcls) return `The address ${address} is refused. ${ACLS_NEED_PROOF}. ${REMEDIES}`;
+    return `The address ${address} is ${refusal}. Use a gossip key (encrypt) or certificates, or add its network to serf_${pool}_allowed_cidrs`;
+  }
+
+  /**
+   * An open agent that is closed to other machines must be closed to other users of its own too,
+   * because a peer evades both the ACLs and the check for administrators.
+   */
+  findOwnerRefusal(
+    connection: Connection,
+    pool: PoolKind = "lan",
+  ): Promise<string | undefined> | undefined {
+    const isDecidedByOwner =
+      this.#isOpen &&
+      !this.#admitsStrangers &&
+      this.#namedNetworks[pool] === undefined &&
+      isLoopbackIp(parseAddress(connection.remote).host);
+    return isDecidedByOwner ? connection.identifyOwner?.().then(describeForeignOwner) : undefined;
   }
 
   getAcceptedKeys(): PskContext | undefined {
     return this.#keys.accepted;
   }
 
-  selectKey({ address, purpose }: DialTarget): PskContext | undefined {
-    const pool = getPool(purpose);
-    const key = this.#keys.get(pool);
-    if (key === undefined || !this.#config.gossip.verifyOutgoing) return undefined;
-    const { host, port } = parseAddress(address);
-    const isTarget = ({ ip, tags }: PoolMember): boolean =>
-      ip === host && tags.get("port") === String(port);
-    const servers = this.#listLiveMembers(pool).filter(isTarget);
-    return servers.length > 0 && servers.every(lacksKeySupport) ? undefined : key;
+  selectKey({ purpose }: DialTarget): PskContext | undefined {
+    return this.#config.gossip.verifyOutgoing ? this.#keys.get(getPool(purpose)) : undefined;
+  }
+
+  proveKey(purpose: Purpose, channelBinding: Uint8Array): Uint8Array | undefined {
+    return this.#keys.prove(getPool(purpose), channelBinding);
+  }
+
+  verifyKeyProof(
+    purpose: Purpose,
+    channelBinding: Uint8Array,
+    proof: Uint8Array,
+  ): string | undefined {
+    return this.#keys.verify(getPool(purpose), channelBinding, proof);
   }
 
   findRefusal(request: AdmissionRequest): string | undefined {
@@ -129,37 +159,21 @@ export class PeerAdmission implements RpcAdmission {
     if (refusal !== undefined || !isIncoming || !this.#requiresKey) return refusal;
     const hasCertificate = certificate !== undefined && certificate.verifyError === undefined;
     if (hasCertificate || this.#keys.has(pool, certificate?.keyId)) return undefined;
-    return this.#findKeyRefusal(request, pool, ip);
+    return this.#isPreviousVerifyingClient(request, ip) ? undefined : KEY_REQUIRED;
   }
 
   /**
-   * Refuses a peer without a proof, unless it is a live member that cannot prove the key here,
-   * although it has done so in gossip. Such a member runs 0.8.0, or it is a client with
-   * `verify_outgoing` and no certificate of its own, because a handshake cannot both use a key and
-   * show a certificate.
+   * Recognizes a client of the previous release with `verify_outgoing` and no certificate. It
+   * cannot prove the key inside TLS, but has done so in gossip, with its ID and address.
    */
-  #findKeyRefusal(request: AdmissionRequest, pool: PoolKind, ip: string): string | undefined {
-    const { hello, certificate } = request;
-    const isClient = hello.purpose === "client";
-    const isVerifyingClient =
-      isClient && certificate !== undefined && certificate.keyId === undefined;
-    const members = this.#listLiveMembers(pool).filter(
-      (member) =>
-        member.tags.get("id") === hello.id && (isVerifyingClient || lacksKeySupport(member)),
-    );
+  #isPreviousVerifyingClient({ hello, certificate }: AdmissionRequest, ip: string): boolean {
+    if (hello.purpose !== "client" || certificate?.channelBinding === undefined) return false;
     const isSource = (member: PoolMember): boolean =>
-      member.ip === ip || (isLoopbackIp(member.ip) && isLoopbackIp(ip));
-    if (members.some(isSource)) return undefined;
-    const outdated = members.find(lacksKeySupport);
-    if (outdated === undefined) return KEY_REQUIRED;
-    // A client with a secondary or translated address would lose its last server in the upgrade.
-    const { subnets } = this.#namedNetworks[pool] ?? this.#defaultNetworks;
-    if (isClient && matchesAnySubnet(subnets, ip)) return undefined;
-    return `${KEY_REQUIRED}. An agent of 0.8.0 cannot prove it, and this one connects from ${ip} instead of its advertised address ${outdated.ip}. Upgrade it`;
-  }
-
-  #listLiveMembers(pool: PoolKind): readonly PoolMember[] {
-    return this.#pools?.[pool]?.members().filter(({ status }) => status === "alive") ?? [];
+      member.status === "alive" &&
+      member.tags.get("id") === hello.id &&
+      member.tags.get(PSK_TAG) !== PROVES_KEY_IN_TLS &&
+      (member.ip === ip || (isLoopbackIp(member.ip) && isLoopbackIp(ip)));
+    return this.#pools?.lan?.members().some(isSource) === true;
   }
 
   get #requiresKey(): boolean {
@@ -182,14 +196,22 @@ export class PeerAdmission implements RpcAdmission {
   }
 
   get #admitsStrangers(): boolean {
-    return this.#isReachableByStrangers && this.#isOpen;
+    return this.#isReachableByStrangers && this.#isOpen && !this.#mustProtectAcls;
   }
 }
 
-function getPool(purpose: DialTarget["purpose"]): PoolKind {
+/** Returns the error for an agent that needs other machines, but must refuse them. */
+export function createOpenAclsError(): KvorumError {
+  return new KvorumError("config", `${ACLS_NEED_PROOF}. ${REMEDIES}. ${FIRST_STEP}`);
+}
+
+function getPool(purpose: Purpose): PoolKind {
   return purpose === "datacenter" ? "wan" : "lan";
 }
 
-function lacksKeySupport({ tags }: PoolMember): boolean {
-  return !tags.has(PSK_TAG);
+function describeForeignOwner(owner: ConnectionOwner): string | undefined {
+  // If the platform cannot identify a connection's user, all local users are trusted.
+  if (owner.kind === "privileged" || owner.kind === "unsupported") return undefined;
+  const peer = owner.kind === "user" ? `runs as uid ${owner.uid}` : "has no known owner";
+  return `Without a key, an agent accepts only peers of root and of its own user, but the peer ${peer}. Run both as one user, give both a gossip key (encrypt), or add 127.0.0.0/8 to serf_lan_allowed_cidrs if you trust all users of this machine`;
 }

@@ -1,4 +1,4 @@
-import { hkdfSync } from "node:crypto";
+import { createHmac, hkdfSync, timingSafeEqual } from "node:crypto";
 import type { PoolKind } from "../../../cluster/gossip/index.ts";
 import { type PresharedKey, PskContext } from "../../../lib/platform/index.ts";
 
@@ -29,6 +29,24 @@ export class PeerKeys {
   has(pool: PoolKind, keyId: string | undefined): boolean {
     return this.get(pool)?.keys.some(({ id }) => id === keyId) === true;
   }
+
+  /** Proves the pool's primary key for one TLS session. The proof is useless in any other. */
+  prove(pool: PoolKind, channelBinding: Uint8Array): Uint8Array | undefined {
+    const key = this.get(pool)?.keys[0];
+    return key && computeProof(key, channelBinding);
+  }
+
+  /** Returns the ID of the pool's key from which a proof was made, if any. */
+  verify(pool: PoolKind, channelBinding: Uint8Array, proof: Uint8Array): string | undefined {
+    return this.get(pool)?.keys.find((key) => {
+      const expected = computeProof(key, channelBinding);
+      return expected.length === proof.length && timingSafeEqual(expected, proof);
+    })?.id;
+  }
+}
+
+function computeProof({ secret }: PresharedKey, channelBinding: Uint8Array): Buffer {
+  return createHmac("sha256", secret).update("kvorum rpc proof").update(channelBinding).digest();
 }
 
 /** Derives a key with HKDF, so that TLS and gossip never use the same secret. */

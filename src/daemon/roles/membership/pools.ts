@@ -32,7 +32,8 @@ import {
   isRelaying,
   type RuntimeConfig,
 } from "../../config/index.ts";
-import { PeerAdmission } from "../access/peer-admission.ts";
+import { createOpenAclsError, PeerAdmission, PROVES_KEY_IN_TLS } from "../access/peer-admission.ts";
+import { isLoopbackIp } from "../access/peer-networks.ts";
 import type { AgentTlsManager } from "../agent-security.ts";
 import type { GossipPools, NodeOptions, NodePlatform } from "../options.ts";
 
@@ -82,20 +83,31 @@ export async function openGossipPools(
 }
 
 /**
- * Creates the rules for the agent's peers, with its gossip keys. Rejects with code `config` if they
- * would let any machine evade the ACLs.
+ * Creates the rules for the agent's peers, with its gossip keys. Rejects with code `config` if the
+ * agent needs other machines, but could admit them only by letting any machine evade the ACLs.
  */
 export async function openPeerAdmission(
-  { config, platform, isOutsideCluster }: NodeOptions,
+  options: NodeOptions,
   security: AgentTlsManager,
 ): Promise<PeerAdmission> {
+  const { config, platform, isOutsideCluster } = options;
   const admission = new PeerAdmission(config, security);
   for (const kind of config.gossip.wan === undefined ? LAN_ONLY : BOTH_POOLS) {
     const keys = await readGossipKeys(platform.files, getKeySource(config, kind));
     if (keys !== undefined) admission.setKeys(kind, keys);
   }
-  if (isOutsideCluster !== true) admission.checkProtectsAcls();
+  if (isOutsideCluster !== true && admission.refusesOtherMachines && !(await isLoneServer(options)))
+    throw createOpenAclsError();
   return admission;
+}
+
+/** Reports whether the agent is a server that neither expects, joins nor knows another machine. */
+async function isLoneServer(options: NodeOptions): Promise<boolean> {
+  const { server, bootstrapExpect, join } = options.config;
+  const addresses = [join.startJoin, join.retryJoin, join.startJoinWan, join.retryJoinWan].flat();
+  if (!server || bootstrapExpect > 1 || addresses.length > 0) return false;
+  const saved = await listSavedMembers(options);
+  return saved.every((address) => isLoopbackIp(parseAddress(address).host));
 }
 
 function getKeySource({ dataDir, gossip }: RuntimeConfig, kind: PoolKind): GossipKeySource {
@@ -167,6 +179,7 @@ async function openPool(
             },
       guard: restrictToNetworks(gossip.allowedNetworks[kind], findSourceRefusal, guard),
       findSourceRefusal,
+      findOwnerRefusal: (connection) => admission.findOwnerRefusal(connection, kind),
       snapshotFile: files?.snapshot,
       rejoinAfterLeave: config.join.rejoinAfterLeave,
       reconnectTimeoutMs: pool.reconnectTimeoutMs,
@@ -218,7 +231,7 @@ function addKvorumTags(
   const marked = new Map(tags).set(MAINTENANCE_TAG, "1");
   if (isRelaying(config)) marked.set("role", "node").set(KVORUM_ROLE_TAG, "relay");
   if (config.server) marked.set(KVORUM_ROLE_TAG, "server");
-  if (hasKey) marked.set(PSK_TAG, "1");
+  if (hasKey) marked.set(PSK_TAG, PROVES_KEY_IN_TLS);
   return marked;
 }
 

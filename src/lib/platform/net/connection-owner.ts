@@ -36,6 +36,8 @@ export type ConnectionOwner =
  */
 const LOOKUP_ATTEMPTS = 3;
 const OTHERS_MAY_WRITE = 0o002;
+/** The state of a listening socket in `/proc/net/tcp`. */
+const TCP_LISTEN = "0A";
 
 /** Whether this system reports the owners of local TCP connections. */
 export const SUPPORTS_SOCKET_OWNER_LOOKUP: boolean = process.platform === "linux";
@@ -58,6 +60,17 @@ export async function isFromRootOrOwnUser(socket: Socket): Promise<boolean> {
 }
 
 /**
+ * Identifies the program that an outgoing TCP connection has reached. That program may not have
+ * accepted the connection yet, so the owner of its listening socket counts too.
+ */
+export function getListenerOwner(socket: Socket): Promise<ConnectionOwner> {
+  return identifyTcpPeer(
+    socket,
+    (tables, peer, own) => findSocketOwner(tables, peer, own) ?? findListenerOwner(tables, peer),
+  );
+}
+
+/**
  * Marks an outgoing connection as a health check, so that the agent's API does not grant it the
  * privileges of the agent's own user.
  */
@@ -72,6 +85,13 @@ export function markAsHealthCheckConnection(socket: Socket): void {
 async function identify(socket: Socket): Promise<ConnectionOwner> {
   const listener = getAcceptingServer(socket)?.address();
   if (typeof listener === "string") return identifyUnixPeer(socket, listener);
+  return identifyTcpPeer(socket, findSocketOwner);
+}
+
+async function identifyTcpPeer(
+  socket: Socket,
+  findOwner: typeof findSocketOwner,
+): Promise<ConnectionOwner> {
   const client = getEndpoint(socket.remoteAddress, socket.remotePort);
   const server = getEndpoint(socket.localAddress, socket.localPort);
   if (client === undefined || server === undefined) return { kind: "unknown" };
@@ -80,7 +100,7 @@ async function identify(socket: Socket): Promise<ConnectionOwner> {
   if (!isLocalAddress(address)) return { kind: "remote" };
   if (!SUPPORTS_SOCKET_OWNER_LOOKUP) return { kind: "unsupported" };
   for (let attempt = 0; attempt < LOOKUP_ATTEMPTS; attempt++) {
-    const uid = findSocketOwner(await readSocketTables(), client, server);
+    const uid = findOwner(await readSocketTables(), client, server);
     // Discard the result if this socket has closed, because another process may have reused the
     // same pair of endpoints.
     if (socket.destroyed) break;
@@ -141,15 +161,46 @@ export function findSocketOwner(
   client: string,
   server: string,
 ): number | undefined {
-  const clientPort = Number(client.slice(client.lastIndexOf(":") + 1));
-  const hexPort = clientPort.toString(16).toUpperCase().padStart(4, "0");
-  for (const [line] of tables.matchAll(new RegExp(`^ *\\d+: \\w+:${hexPort} .*`, "gm"))) {
-    const [, local = "", remote = "", , , , , uid, , inode] = line.trim().split(/ +/);
+  const isConnection = ({ local, remote }: ListedSocket): boolean =>
+    local === client && remote === server;
+  return listOpenSockets(tables, client).find(isConnection)?.uid;
+}
+
+/** Returns the uid of the process that accepts connections to `server` (`address:port`). */
+export function findListenerOwner(tables: string, server: string): number | undefined {
+  const listeners = listOpenSockets(tables, server).filter(({ isListening }) => isListening);
+  const port = getPort(server);
+  // The kernel prefers a socket with the exact address to one with a wildcard.
+  const addresses = [server, `0.0.0.0:${port}`, `:::${port}`];
+  return addresses.flatMap((address) => listeners.filter(({ local }) => local === address))[0]?.uid;
+}
+
+interface ListedSocket {
+  readonly local: string | undefined;
+  readonly remote: string | undefined;
+  readonly isListening: boolean;
+  readonly uid: number;
+}
+
+/** Lists the sockets that a process has open on the port of `endpoint`. */
+function listOpenSockets(tables: string, endpoint: string): ListedSocket[] {
+  const hexPort = getPort(endpoint).toString(16).toUpperCase().padStart(4, "0");
+  const lines = tables.match(new RegExp(`^ *\\d+: \\w+:${hexPort} .*`, "gm")) ?? [];
+  return lines.flatMap((line) => {
+    const [, local = "", remote = "", state, , , , uid, , inode] = line.trim().split(/ +/);
     // The kernel lists a socket that its process has closed with inode 0, and often with uid 0.
-    if (inode !== "0" && decodeEndpoint(local) === client && decodeEndpoint(remote) === server)
-      return Number(uid);
-  }
-  return undefined;
+    if (inode === "0") return [];
+    return {
+      local: decodeEndpoint(local),
+      remote: decodeEndpoint(remote),
+      isListening: state === TCP_LISTEN,
+      uid: Number(uid),
+    };
+  });
+}
+
+function getPort(endpoint: string): number {
+  return Number(endpoint.slice(endpoint.lastIndexOf(":") + 1));
 }
 
 /** Decodes `ADDRESS:PORT` in hex, where the address consists of 32-bit words in host byte order. */

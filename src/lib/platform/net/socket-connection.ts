@@ -8,6 +8,8 @@ import type {
   TlsHandshakeOptions,
 } from "../interfaces.ts";
 import { enableSharedReadBuffer } from "../internals/shared-read-buffer.ts";
+import { getAcceptingServer } from "../internals/socket.ts";
+import { type ConnectionOwner, getConnectionOwner, getListenerOwner } from "./connection-owner.ts";
 import { LinkMeter } from "./link-meter.ts";
 import type { TlsPeer } from "./tls-handshake.ts";
 
@@ -55,6 +57,11 @@ export class SocketConnection implements Connection {
   measureLink(now: number): LinkQuality | undefined {
     this.#meter ??= new LinkMeter();
     return this.#meter.measure(this.#socket, now);
+  }
+
+  identifyOwner(): Promise<ConnectionOwner> {
+    const socket = this.#socket;
+    return getAcceptingServer(socket) ? getConnectionOwner(socket) : getListenerOwner(socket);
   }
 
   end(): void {

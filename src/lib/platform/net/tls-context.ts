@@ -14,6 +14,8 @@ import {
   type TlsPeer,
 } from "./tls-handshake.ts";
 
+const CHANNEL_BINDING_LABEL = "EXPORTER-Channel-Binding";
+
 /**
  * An agent's TLS certificate, trusted CAs and protocol settings. Certificates and keys are in PEM
  * format.
@@ -132,8 +134,10 @@ function isExcusedFromDates(
 
 function identifyPeer(socket: TLSSocket, grace: ExpiryGracePolicy): TlsPeer {
   const leaf = socket.getPeerX509Certificate();
-  if (leaf === undefined) return PEER_WITHOUT_CERTIFICATE;
+  const channelBinding = socket.exportKeyingMaterial(32, CHANNEL_BINDING_LABEL, Buffer.alloc(0));
+  if (leaf === undefined) return { ...PEER_WITHOUT_CERTIFICATE, channelBinding };
   return {
+    channelBinding,
     name: /^CN=(.*)$/m.exec(leaf.subject)?.[1] ?? leaf.subjectAltName ?? leaf.serialNumber,
     verifyError: isExcusedFromDates(socket, leaf, grace)
       ? undefined

@@ -14,6 +14,8 @@ export interface TlsPeer {
   readonly validFrom?: number;
   /** The ID of the pre-shared key that the peer has proved to know. */
   readonly keyId?: string;
+  /** A secret that only the two ends of this TLS session share (RFC 9266). */
+  readonly channelBinding?: Uint8Array;
   /** Reports whether the certificate is valid for this DNS name. */
   isFor(name: string): boolean;
 }

@@ -48,9 +48,23 @@ inNamespace("admits only peers that belong", { file: import.meta.url, tools: ["i
   for (const ip of [FIRST, SECOND, THIRD, FOURTH]) addAddress(ip);
 
   describe("a server that listens beyond loopback", { timeout: 300_000 }, () => {
-    it("refuses to start with ACLs alone, and keeps strangers out with a key", async (t) => {
+    it("starts alone with ACLs and no key, and tells other machines why it refuses them", async (t) => {
       const { add } = await createSite(t);
       const server = add({ ...SOLE_SERVER, ...DENYING_ACLS }, FIRST);
+      await startAndWrite(server);
+      const stranger = add({ server: true }, SECOND);
+      await stranger.start();
+      assert.match((await stranger.try(["join", FIRST])).err, REMEDIES);
+      assert.match(server.program.log(), REMEDIES);
+      await server.stop();
+      await startAndWrite(server);
+      assert.equal(await countMembers(server), 1);
+      assert.match(await server.run(["status"]), /^OK/m);
+    });
+
+    it("refuses to join with ACLs alone, and keeps strangers out with a key", async (t) => {
+      const { add } = await createSite(t);
+      const server = add({ ...SOLE_SERVER, ...DENYING_ACLS, retry_join: [THIRD] }, FIRST);
       const refused = server.spawn();
       await until("it has exited", () => !refused.running);
       assert.match(refused.log(), REMEDIES);

@@ -1,13 +1,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type PoolMember, PSK_TAG } from "../../../../src/cluster/gossip/index.ts";
+import { PSK_TAG } from "../../../../src/cluster/gossip/index.ts";
 import { RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import { PLAINTEXT_RPC_CONFIG, type RpcTlsConfig } from "../../../../src/cluster/rpc/security.ts";
 import {
   PeerAdmission,
   type PeerAdmissionConfig,
+  PROVES_KEY_IN_TLS,
 } from "../../../../src/daemon/roles/access/peer-admission.ts";
-import { createRealPlatform, parseAddress } from "../../../../src/lib/platform/index.ts";
+import { createCa, issueCertificate } from "../../../../src/lib/pki/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import {
+  TlsContext,
+  type TlsContextOptions,
+} from "../../../../src/lib/platform/net/tls-context.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 import { createFakeBackend, testNodeId } from "../../cluster/rpc/helpers.ts";
@@ -85,6 +91,36 @@ describe("an agent without a key or certificates", () => {
     });
 });
 
+describe("a peer on loopback", () => {
+  const owners = {
+    privileged: { kind: "privileged" },
+    unsupported: { kind: "unsupported" },
+    user: { kind: "user", uid: 1001 },
+    unknown: { kind: "unknown" },
+  };
+  const strangers = ["user", "unknown"];
+  const cases: readonly (readonly [string, Setup, readonly string[]])[] = [
+    ["listens only there", {}, strangers],
+    [
+      "has a key that it does not enforce",
+      { keys: [KEY], gossip: { verifyIncoming: false } },
+      strangers,
+    ],
+    ["is a lone server with ACLs", { bind: "10.0.0.1", deniesByDefault: true }, strangers],
+    ["has a key", { keys: [KEY] }, []],
+    ["names that network", { gossip: naming(["127.0.0.0/8"]) }, []],
+    ["accepts any private machine", { bind: "10.0.0.1" }, []],
+  ];
+  for (const [condition, setup, refused] of cases)
+    it(`is ${refused.length > 0 ? "" : "not "}judged by its owner if the agent ${condition}`, async () => {
+      for (const [name, owner] of Object.entries(owners)) {
+        const connection = { remote: "127.0.0.2:1", identifyOwner: async () => owner };
+        const refusal = await createAdmission(setup).findOwnerRefusal(connection as never);
+        assert.equal(refusal !== undefined, refused.includes(name), name);
+      }
+    });
+});
+
 describe("an agent that listens beyond loopback", () => {
   const both = { verifyIncoming: true, verifyOutgoing: true };
   const cases: readonly (readonly [string, boolean, Setup])[] = [
@@ -99,19 +135,20 @@ describe("an agent that listens beyond loopback", () => {
   ];
   const REMEDIES = /gossip key \(encrypt.*serf_lan_allowed_cidrs/;
   for (const [protection, isClosed, setup] of cases)
-    it(`${isClosed ? "allows" : "refuses"} workloads and ACLs with ${protection}`, () => {
+    it(`${isClosed ? "allows" : "refuses"} workloads, and peers beside ACLs, with ${protection}`, () => {
       const create = (deniesByDefault: boolean) =>
         createAdmission({ ...setup, bind: "10.0.0.1", deniesByDefault });
       const check = isClosed ? assert.doesNotThrow : assert.throws;
       check(() => create(false).checkMayRunWorkloads(), REMEDIES);
-      check(() => create(true).checkProtectsAcls(), REMEDIES);
-      create(false).checkProtectsAcls();
+      assert.equal(create(true).refusesOtherMachines, !isClosed);
+      assert.equal(create(false).refusesOtherMachines, false);
     });
 
   it("starts with ACLs while its cluster turns a key on, but stays limited until then", () => {
     const setup = { bind: "10.0.0.1", keys: [KEY], gossip: { verifyIncoming: false } };
     const admission = createAdmission({ ...setup, deniesByDefault: true });
-    admission.checkProtectsAcls();
+    assert.equal(admission.refusesOtherMachines, false);
+    assert.equal(admission.leavesAclsOpen, true);
     assert.throws(() => admission.checkMayRunWorkloads(), REMEDIES);
     assert.equal(admission.findAddressRefusal("lan", "10.0.0.2"), undefined);
     assert.match(admission.findAddressRefusal("lan", "203.0.113.9") ?? "", /neither private/);
@@ -129,19 +166,20 @@ describe("the gossip key on the RPC port", () => {
     const admission = createAdmission(setup);
     const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     const bind = "127.0.0.1:0";
+    const security = { ...PLAINTEXT_RPC_CONFIG, ...setup.tls };
     const identity = { id: testNodeId(number), name: `s${number}`, datacenter: "dc1" };
     const rpc = scope.use(
-      await RpcTransport.start({ ...identity, platform, bind, advertise: bind, admission }),
+      await RpcTransport.start({
+        ...identity,
+        platform,
+        bind,
+        advertise: bind,
+        admission,
+        security,
+      }),
     );
     admission.attachRpc(rpc);
     rpc.serve(createFakeBackend({ "Status.Leader": async () => identity.name }));
-    /** Lets gossip report another agent. */
-    const meet = (other: RpcTransport, changes: Partial<PoolMember> = {}, tags = {}): void => {
-      const { host: ip, port } = parseAddress(other.address);
-      const all = new Map(Object.entries({ id: other.self.id, port: String(port), ...tags }));
-      const member = { ip, status: "alive", tags: all, ...changes } as PoolMember;
-      admission.attachPools({ lan: { members: () => [member] }, wan: undefined });
-    };
     const ask = async (other: RpcTransport) =>
       rpc.call({ address: other.address }, "Status.Leader", { datacenter: "" });
     const listKeyIds = (): (string | undefined)[] => {
@@ -149,7 +187,7 @@ describe("the gossip key on the RPC port", () => {
       rpc.disconnect(({ certificate }) => ids.push(certificate?.keyId) < 0, "");
       return ids;
     };
-    return { rpc, admission, meet, ask, listKeyIds };
+    return { rpc, admission, ask, listKeyIds };
   }
 
   const step = (verifyOutgoing: boolean): Setup => ({
@@ -184,51 +222,67 @@ describe("the gossip key on the RPC port", () => {
       assert.deepEqual(server.listKeyIds().map(Boolean), [outcome === "key"]);
     });
 
-  for (const [who, isAccepted, changes, tags] of [
-    ["a live member of 0.8.0", true, {}, {}],
-    ["a failed member of 0.8.0", false, { status: "failed" }, {}],
-    ["a member that can prove the key", false, {}, { [PSK_TAG]: "1" }],
-    ["the ID of a member at another address", false, { ip: "10.0.0.9" }, {}],
-    ["the address of a member with another ID", false, {}, { id: testNodeId(7) }],
+  /** Returns the TLS settings of a server, and of a caller that verifies it but has no certificate. */
+  async function createVerifyingPair(): Promise<readonly [Setup, Setup]> {
+    const now = Date.now();
+    const ca = await createCa("CA", now);
+    const subject = { commonName: "server", unit: "agents", organization: "site" };
+    const issued = await issueCertificate(ca, { subject, addresses: [], now, lifetimeMs: 600_000 });
+    const createSetup = (own: TlsContextOptions["own"]): Setup => {
+      const authorities = [Buffer.from(ca.certificate)];
+      const protocol = { minVersion: "TLSv1.2", ciphers: "", preferOurCiphers: false } as const;
+      const context = new TlsContext({ authorities, own, ...protocol });
+      return { tls: { context, verifyOutgoing: true } };
+    };
+    const own = { cert: Buffer.from(issued.certificate), key: Buffer.from(issued.key) };
+    return [createSetup(undefined), createSetup(own)];
+  }
+
+  for (const [has, keys, isAccepted] of [
+    ["the key", [KEY], true],
+    ["another key", [OTHER_KEY], false],
+    ["no key", undefined, false],
   ] as const)
-    it(`${isAccepted ? "accepts" : "refuses"} a plain connection from ${who}`, async () => {
+    it(`${isAccepted ? "serves" : "refuses"} a caller with verify_outgoing and ${has}`, async () => {
       await using scope = new Scope();
-      const [caller, server] = [await start(scope, 1, {}), await start(scope, 2, { keys: [KEY] })];
-      server.meet(caller.rpc, changes, tags);
+      const [callerTls, serverTls] = await createVerifyingPair();
+      const caller = await start(scope, 1, { ...callerTls, ...(keys && { keys }) });
+      const server = await start(scope, 2, { ...serverTls, keys: [KEY] });
       if (isAccepted) assert.equal(await caller.ask(server.rpc), "s2");
       else await assert.rejects(caller.ask(server.rpc), /gossip key is required/);
     });
 
-  for (const [who, isAccepted, source, changes] of [
-    ["a client of 0.8.0 at another private address", true, "10.0.0.4", {}],
-    ["a client of 0.8.0 at a public address", false, "192.0.2.1", {}],
-    ["a client of 0.8.0 outside the named networks", false, "10.0.0.4", { named: ["10.9.0.0/16"] }],
-    ["a server of 0.8.0 at another private address", false, "10.0.0.4", { purpose: "cluster" }],
-    ["a current client at another private address", false, "10.0.0.4", { tags: [[PSK_TAG, "1"]] }],
-    ["an unknown client at a private address", false, "10.0.0.4", { id: testNodeId(7) }],
-  ] as const)
-    it(`${isAccepted ? "accepts" : "refuses"} a plain connection from ${who}`, () => {
-      const defaults = { named: [], purpose: "client", tags: [], id: testNodeId(1) };
-      const { named, purpose, tags, id } = { ...defaults, ...changes };
-      const gossip = naming([...named]);
-      const admission = createAdmission({ bind: "10.0.0.1", keys: [KEY], gossip });
-      const allTags = new Map<string, string>([["id", testNodeId(1)], ...tags]);
-      const member = { ip: "10.0.0.14", status: "alive", tags: allTags } as unknown as PoolMember;
-      admission.attachPools({ lan: { members: () => [member] }, wan: undefined });
-      const request = { hello: { id, purpose }, purpose, isIncoming: true, remote: `${source}:1` };
-      const refusal = admission.findRefusal(request as never);
-      if (isAccepted) assert.equal(refusal, undefined);
-      else assert.match(refusal ?? "", /gossip key is required/);
-    });
-
-  it("dials a server without the key only while it is a live member of 0.8.0", async () => {
+  it("refuses a proof that was made for another TLS session", async () => {
     await using scope = new Scope();
-    const [caller, old] = [await start(scope, 1, { keys: [KEY] }), await start(scope, 2, {})];
-    caller.meet(old.rpc, { status: "failed" });
-    await assert.rejects(caller.ask(old.rpc), /same gossip key/);
-    caller.meet(old.rpc);
-    assert.equal(await caller.ask(old.rpc), "s2");
+    const [callerTls, serverTls] = await createVerifyingPair();
+    const caller = await start(scope, 1, { ...callerTls, keys: [KEY] });
+    const server = await start(scope, 2, { ...serverTls, keys: [KEY] });
+    const proof = caller.admission.proveKey("cluster", Buffer.alloc(32));
+    caller.admission.proveKey = () => proof;
+    await assert.rejects(caller.ask(server.rpc), /gossip key is required/);
   });
+
+  for (const [who, isAccepted, changes, tags] of [
+    ["a live client of the previous release", true, {}, {}],
+    ["a failed client", false, { status: "failed" }, {}],
+    ["a client that can prove the key", false, {}, { [PSK_TAG]: PROVES_KEY_IN_TLS }],
+    ["the ID of a client at another address", false, { ip: "10.0.0.9" }, {}],
+    ["the address of a client with another ID", false, {}, { id: testNodeId(7) }],
+  ] as const)
+    it(`${isAccepted ? "accepts" : "refuses"} TLS without a proof from ${who}`, () => {
+      const admission = createAdmission({ bind: "10.0.0.1", keys: [KEY] });
+      const allTags = new Map(Object.entries({ id: testNodeId(1), [PSK_TAG]: "1", ...tags }));
+      const member = { ip: "10.0.0.4", status: "alive", tags: allTags, ...changes };
+      admission.attachPools({ lan: { members: () => [member as never] }, wan: undefined });
+      const refusal = admission.findRefusal({
+        hello: { id: testNodeId(1), purpose: "client" },
+        certificate: { verifyError: "it shows no certificate", channelBinding: Buffer.alloc(32) },
+        purpose: "client",
+        isIncoming: true,
+        remote: "10.0.0.4:1",
+      } as never);
+      assert.equal(refusal === undefined, isAccepted);
+    });
 
   it("does not let the key of the WAN admit a server of the cluster", async () => {
     await using scope = new Scope();
@@ -238,22 +292,24 @@ describe("the gossip key on the RPC port", () => {
     await assert.rejects(caller.ask(server.rpc), /gossip key is required/);
   });
 
-  it("moves connections to a new primary key, and closes those of a removed one", async () => {
-    await using scope = new Scope();
-    const setup = { keys: [KEY, OTHER_KEY] };
-    const [member, evicted] = [
-      await start(scope, 1, setup),
-      await start(scope, 3, { keys: [KEY] }),
-    ];
-    const server = await start(scope, 2, setup);
-    for (const caller of [member, evicted]) await caller.ask(server.rpc);
-    const [oldId] = member.listKeyIds();
-    member.admission.setKeys("lan", [OTHER_KEY, KEY]);
-    await until("the member has moved", () => member.listKeyIds().some((id) => id !== oldId));
-    server.admission.setKeys("lan", [OTHER_KEY]);
-    await until("the old connections have closed", () => !server.listKeyIds().includes(oldId));
-    assert.equal(await member.ask(server.rpc), "s2");
-    await until("the evicted agent has noticed", () => evicted.listKeyIds().length === 0);
-    await assert.rejects(evicted.ask(server.rpc), /same gossip key/);
-  });
+  for (const handshake of ["the key", "certificates"])
+    it(`follows a rotation of the key after a handshake with ${handshake}`, async () => {
+      await using scope = new Scope();
+      const [callerTls, serverTls] = handshake === "the key" ? [] : await createVerifyingPair();
+      const keys = [KEY, OTHER_KEY];
+      const [member, evicted] = [
+        await start(scope, 1, { ...callerTls, keys }),
+        await start(scope, 3, { ...callerTls, keys: [KEY] }),
+      ];
+      const server = await start(scope, 2, { ...serverTls, keys });
+      for (const caller of [member, evicted]) await caller.ask(server.rpc);
+      const [oldId] = member.listKeyIds();
+      member.admission.setKeys("lan", [OTHER_KEY, KEY]);
+      await until("the member has moved", () => member.listKeyIds().some((id) => id !== oldId));
+      server.admission.setKeys("lan", [OTHER_KEY]);
+      await until("the old connections have closed", () => !server.listKeyIds().includes(oldId));
+      assert.equal(await member.ask(server.rpc), "s2");
+      await until("the evicted agent has noticed", () => evicted.listKeyIds().length === 0);
+      await assert.rejects(evicted.ask(server.rpc), /gossip key/);
+    });
 });

@@ -260,7 +260,7 @@ async function checkLocalMaintenance(server: ServerProcess, expected: Expected):
     return (checks as { Notes: string }[]).map(({ Notes }) => Notes);
   };
   assert.deepEqual(await until("the catalog lists the checks", listNotes), ["Reindexing"]);
-  await server.api.json("PUT", "/v1/agent/service/maintenance/search?enable=false");
+  await cli(PROGRAM, server, "maint", "-disable", "-service=search");
   await until("the maintenance has ended", async () => (await listNotes()).length === 0);
 }
 

@@ -102,7 +102,7 @@ it("a sole, encrypted server can go back before and after finalizing", OPTIONS, 
   renameSync(automaticSnapshot, snapshot);
   rmSync(server.dataDirectory, { recursive: true });
   await restart(cluster, server, old);
-  assert.match((await tryCli(old, server, "snapshot", "restore", snapshot)).stderr, /encrypted/);
+  assert.match((await tryCli(old, server, "snapshot", "inspect", snapshot)).stderr, /encrypted/);
   await cli(old, server, "snapshot", "restore", `-key-file=${keyFile}`, snapshot);
   assert.equal(await server.api.get("trial"), "kept");
 });

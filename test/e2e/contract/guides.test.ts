@@ -12,6 +12,8 @@ import type { PageReader } from "../guides/page.ts";
 import { DEV_AGENT_PAGES, followTutorial, followWithDevAgent } from "../guides/store.ts";
 import { followProductionGuide } from "../guides/store-production.ts";
 import { followRecoveryGuide } from "../guides/store-recovery.ts";
+import { followTeamsGuide } from "../guides/teams.ts";
+import { followTemplatesGuide } from "../guides/templates.ts";
 import { EXPECTED_FAILURES } from "./expected-failures.ts";
 import { defineUnlessUnchanged, hasUpgradeStep, readReleasedPage } from "./released-pages.ts";
 
@@ -25,6 +27,8 @@ interface Guide {
 const GUIDES: readonly Guide[] = [
   ...DEV_AGENT_PAGES.map((page) => ({ page, follow: followWithDevAgent })),
   { page: "docs/guides/tutorial.md", follow: followTutorial },
+  { page: "docs/guides/teams.md", follow: followTeamsGuide },
+  { page: "docs/guides/templates.md", follow: followTemplatesGuide },
   { page: "docs/guides/docker-cluster-store.md", follow: followWithOldEngines },
   { page: "docs/guides/store-production.md", follow: followProductionGuide },
   {

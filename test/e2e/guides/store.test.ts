@@ -9,5 +9,5 @@ describe("the manual", { timeout: 600_000 }, () => {
 
   it("works as written in the tutorial", (t) => followTutorial(t, readCurrentPage));
 
-  it("works as written in the guide for teams", followTeamsGuide);
+  it("works as written in the guide for teams", (t) => followTeamsGuide(t, readCurrentPage));
 });

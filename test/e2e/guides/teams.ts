@@ -6,6 +6,7 @@ import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
 import { Lab } from "./lab.ts";
 import type { Machine } from "./machine.ts";
+import type { PageReader } from "./page.ts";
 
 const KEYS = ["staging", "production"].flatMap((environment) =>
   ["shop/color", "shop/secrets/db", "billing/color"].map((key) => `${environment}/${key}`),
@@ -38,10 +39,10 @@ async function listAccess(machine: Machine, file: string): Promise<readonly stri
   return access;
 }
 
-export async function followTeamsGuide(t: TestContext): Promise<void> {
+export async function followTeamsGuide(t: TestContext, readPage: PageReader): Promise<void> {
   const missing = findMissingNetworkRequirement();
   if (missing) return cannotRun(t, missing);
-  await using lab = new Lab(1);
+  await using lab = new Lab(1, undefined, readPage);
   const machine = lab.machine("node-1");
   await lab.boot();
   await machine.startAgent();

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
+import { markBackupDirectory } from "../../../support/backup-marker.ts";
 import { Cluster } from "../../../support/cluster.ts";
 import { OLDEST_PEER_BUILD, oldProgram } from "../../../support/old-builds.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
@@ -16,7 +17,7 @@ it("both releases continue and restore one backup while the upgrade is held", {
   if (old === undefined) return;
   const root = createTempDirectory("backups");
   t.after(() => removeDirectory(root));
-  const directory = join(root, "backups");
+  const directory = markBackupDirectory(join(root, "backups"));
   const config = { backup: { directory, continuous: true } };
   await using cluster = await Cluster.form({ servers: 1, program: old, config });
   const server = await cluster.leader();

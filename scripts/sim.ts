@@ -1,6 +1,7 @@
 import { parseArgs } from "node:util";
 import { getErrorMessage } from "../src/lib/util/errors.ts";
 import { ExemptionTotals } from "../test/sim/exemption-totals.ts";
+import { type FailedRow, formatRow, planTable, runChain } from "../test/sim/promise-table.ts";
 import { replayCommand, runSeed, type SeedRun, WORLD_KINDS } from "../test/sim/run-seed.ts";
 import { shrinkRun } from "../test/sim/shrink.ts";
 
@@ -18,9 +19,16 @@ after the current seed, with its summary.
   --only A,B               Run these features and no others
   --exactly A,B            Run these features, choices and faults, and no others
   --servers N, --clients N, --storm-ms MS
-  --world ${WORLD_KINDS.join("|")}
+  --world ${WORLD_KINDS.join("|")}|promises
   --coverage               Report the share of functions that ran, by directory
-  --uncovered DIR,DIR      Report the functions that did not run, by file`;
+  --uncovered DIR,DIR      Report the functions that did not run, by file
+
+With --world promises, it checks every promise against every ordered pair of events, for one --seed:
+
+  --kind A,B               Only in these kinds of cluster; an unknown name lists them
+  --events A,B             Only this chain of events; an unknown name lists them
+  --promise REGEXP         Only the promises with a matching name
+  --sample                 Only each event once`;
 
 const COVERED_DIRECTORIES = [
   "src/server",
@@ -44,6 +52,10 @@ const { values } = parseArgs({
     without: { type: "string" },
     only: { type: "string" },
     exactly: { type: "string" },
+    kind: { type: "string" },
+    events: { type: "string" },
+    promise: { type: "string" },
+    sample: { type: "boolean", default: false },
     uncovered: { type: "string" },
     coverage: { type: "boolean", default: false },
     shrink: { type: "boolean", default: false },
@@ -54,6 +66,7 @@ const { values } = parseArgs({
 });
 
 if (values.help) console.log(USAGE);
+else if (values.world === "promises") await runTable();
 else if (values.shrink) await shrinkSeed();
 else if (values.coverage || values.uncovered !== undefined) {
   const { startCoverage } = await import("../test/sim/sandbox/coverage.ts");
@@ -91,6 +104,36 @@ async function runAll(): Promise<void> {
   console.log(
     `${totals.seeds} seeds from ${first}, ${totals.failed} failed; ${totals.events} events in ` +
       `${(totals.virtualMs / 1000).toFixed(0)} s of virtual time; ${getCpuSeconds().toFixed(1)} CPU seconds`,
+  );
+}
+
+async function runTable(): Promise<void> {
+  const seed = readNumber("seed") ?? 1;
+  const keepsGoing = values["keep-going"];
+  const coverage = values.sample ? "sample" : "all";
+  const planned = await planTable({ seed, coverage, kinds: parseList(values.kind) });
+  const events = parseList(values.events);
+  const kinds = [...new Set(planned.map(({ kind }) => kind))];
+  const runs = events === undefined ? planned : kinds.map((kind) => ({ seed, kind, events }));
+  const onLine = values.trace ? (line: string) => console.log(line) : undefined;
+  const totals = { runs: 0, events: 0, failed: 0 };
+  let isInterrupted = false;
+  process.once("SIGINT", () => (isInterrupted = true));
+  for (const run of runs) {
+    if (isInterrupted || (totals.failed > 0 && !keepsGoing)) break;
+    const onFailure = (row: FailedRow): void => {
+      totals.failed++;
+      process.exitCode = 1;
+      const text = keepsGoing ? row.text.replace(/\s+/g, " ").slice(0, 360) : row.text;
+      console.log(formatRow({ ...row, text }));
+    };
+    await runChain({ ...run, keepsGoing, promises: values.promise }, onFailure, onLine);
+    totals.runs++;
+    totals.events += run.events.length;
+  }
+  console.log(
+    `${totals.runs} of ${runs.length} chains with ${totals.events} events, ${totals.failed} rows ` +
+      `failed; ${getCpuSeconds().toFixed(1)} CPU seconds`,
   );
 }
 

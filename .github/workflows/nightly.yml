@@ -21,6 +21,18 @@ jobs:
       - run: npm ci
       - run: npm run sim -- --first "$(date +%s)" --cpu-seconds 3000 --with workloads --keep-going
 
+  # Every promise against every ordered pair of events, in each kind of cluster.
+  promises:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run sim -- --world promises --seed "$(date +%s)" --keep-going
+
   fresh-traces:
     runs-on: ubuntu-latest
     timeout-minutes: 90

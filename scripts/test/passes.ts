@@ -26,7 +26,7 @@ const listFiles = (directory: string, names: string): string[] =>
  */
 export const PREFIXES: ReadonlyMap<Pass, readonly string[]> = new Map([
   // These start no cluster of real processes, and need neither root nor peers. `npm run ok` runs them.
-  ["unit", ["test/", "test/sim/seeds/seeds-recoveries.test.ts"]],
+  ["unit", ["test/", "test/sim/seeds/promises.test.ts", "test/sim/seeds/seeds-recoveries.test.ts"]],
   [
     "store",
     ["test/conformance/", "test/e2e/", "test/e2e/docker/leader-loss.test.ts", "test/sim/seeds/"],

@@ -55,7 +55,7 @@ const RUNS = {
     `${CLIENTS} acls shared-backup lost-quorum isolated-operator rising-sync-errors`,
   ],
   years: [
-    `swarm ${ROUTINE} ca-rotations join-token-rotations certificate-renewals worker-replacements`,
+    `swarm ${ROUTINE} ca-rotations join-token-rotations certificate-renewals rebuilds`,
     `swarm ${ROUTINE} absences lost-routes gossip-key-rotations new-addresses`,
     `swarm ${ROUTINE} snapshot-restores management-token-rotations dns-token-rotations new-names`,
     "swarm absences ca-rotations join-token-rotations gossip-key-rotations dns-token-rotations",

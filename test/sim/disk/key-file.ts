@@ -6,13 +6,26 @@ export function findKeyFile(disk: SimDisk): string {
 }
 
 /** Puts a new master key first in a machine's key file, which enables encryption or rotates it. */
-export function addMasterKey(disk: SimDisk): void {
-  const { tree, random } = disk;
-  const previous = findKeyFile(disk) && tree.getFile(getPath(disk)).content.toString();
-  const key = Buffer.from(random.bytes(32)).toString("base64");
-  const file = tree.createFile(getPath(disk));
-  file.write(Buffer.from(`${key}\n${previous}`), 0);
-  tree.sync(file);
+export function addMasterKey(
+  disk: SimDisk,
+  key = Buffer.from(disk.random.bytes(32)).toString("base64"),
+): void {
+  writeKeys(disk, `${key}\n${readMasterKeys(disk)}`);
+}
+
+export function dropOldMasterKeys(disk: SimDisk): void {
+  writeKeys(disk, `${readMasterKeys(disk).split("\n", 1)}\n`);
+}
+
+/** Returns the text of a machine's key file, which is empty if it has none. */
+export function readMasterKeys(disk: SimDisk): string {
+  return findKeyFile(disk) && disk.tree.getFile(getPath(disk)).read().toString();
+}
+
+function writeKeys(disk: SimDisk, text: string): void {
+  const file = disk.tree.createFile(getPath(disk));
+  file.write(Buffer.from(text), 0);
+  disk.tree.sync(file);
 }
 
 function getPath({ mountPoint }: SimDisk): string {

@@ -1,4 +1,5 @@
 import { dirname } from "node:path";
+import { Readable, Writable } from "node:stream";
 import { createSystemError } from "../sandbox/socket.ts";
 import { BLOCK_BYTES, type OperationKind, type SimDisk } from "./disk.ts";
 import type { SimFile } from "./file.ts";
@@ -76,6 +77,10 @@ class SimFileHandle {
     return this.sync();
   }
 
+  createWriteStream(): Writable {
+    return createFileWriter(Promise.resolve(this));
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
   }
@@ -106,6 +111,28 @@ export const SYNCHRONOUS_FS = {
     handle.writeSync(data, ...range),
 };
 
+/** Creates the streams of `node:fs`, with which commands read and write whole files. */
+export function createFsStreams(mounts: Pick<MountTable, "resolve">) {
+  const { open, readFile } = createFsPromises(mounts);
+  async function* read(path: string): AsyncGenerator<Data> {
+    yield await readFile(path);
+  }
+  return {
+    createReadStream: (path: string) => Readable.from(read(path)),
+    createWriteStream: (path: string) => createFileWriter(open(path, "w")),
+  };
+}
+
+function createFileWriter(opening: Promise<SimFileHandle>): Writable {
+  const use = (work: (file: SimFileHandle) => unknown, done: (error?: Error) => void): void =>
+    void opening.then(work).then(() => done(), done);
+  return new Writable({
+    construct: (done) => use(() => undefined, done),
+    write: (chunk: Buffer, _encoding, done) => use((file) => file.write(chunk), done),
+    final: (done) => use((file) => file.sync(), done),
+  });
+}
+
 /** Creates the functions of `node:fs/promises` that work on simulated disks. */
 export function createFsPromises(mounts: Pick<MountTable, "resolve">) {
   const run = async <T>(path: string, operate: (disk: SimDisk) => T): Promise<T> => {
@@ -132,6 +159,7 @@ export function createFsPromises(mounts: Pick<MountTable, "resolve">) {
       writeFile(path, data, { flag: "a", ...options }),
     copyFile: async (from: string, to: string) => writeFile(to, await readFile(from)),
     stat: (path: string) => run(path, ({ tree }) => describeInode(tree.get(path))),
+    realpath: (path: string) => run(path, ({ tree }) => tree.get(path) && path),
     statfs: (path: string) =>
       run(path, ({ full }) => ({
         bsize: BLOCK_BYTES,

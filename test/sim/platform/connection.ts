@@ -34,7 +34,8 @@ function identifyPeer(
   other: TlsContext | PskContext,
   isClient: boolean,
 ): TlsPeer | undefined {
-  if (!("keys" in own)) return "keys" in other ? undefined : own.identify(other);
+  if (!("keys" in own))
+    return "keys" in other ? undefined : own.identify(other, isClient ? "server" : "client");
   if (!("keys" in other)) return undefined;
   const [client, server] = isClient ? [own, other] : [other, own];
   const key = server.keys.find(({ id }) => id === client.keys[0]?.id);

@@ -34,6 +34,8 @@ const FIRST_FREE_PORT = 40_000;
 export class SimInternet {
   readonly scheduler: Scheduler;
   readonly links: Links;
+  /** The second address from which a host opens its connections, if it has one. */
+  readonly sourceAddresses = new Map<string, string>();
   readonly #listeners = new Map<string, TcpListener>();
   readonly #blockedPorts = new Set<string>();
   readonly #udpBindings = new Map<string, UdpBinding>();
@@ -219,7 +221,7 @@ export class SimInternet {
     ip: string;
     address: string;
   }): readonly [SimConnection, SimConnection] {
-    const local = `${ends.host}:${this.#freePort()}`;
+    const local = `${this.sourceAddresses.get(ends.host) ?? ends.host}:${this.#freePort()}`;
     const near = new SimConnection(this, {
       process: ends.process,
       local,

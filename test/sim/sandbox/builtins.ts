@@ -7,7 +7,7 @@ import http2 from "node:http2";
 import net from "node:net";
 import tls from "node:tls";
 import type { MountTable } from "../disk/mounts.ts";
-import { createFsPromises, SYNCHRONOUS_FS } from "../disk/node-fs.ts";
+import { createFsPromises, createFsStreams, SYNCHRONOUS_FS } from "../disk/node-fs.ts";
 import { createSystemError, type VirtualSocket } from "./socket.ts";
 import type { SocketNetwork } from "./socket-network.ts";
 import type { TimeGlobals } from "./time.ts";
@@ -20,6 +20,7 @@ const CORES = 4;
 const MACHINE = {
   hostname: () => "machine",
   networkInterfaces: () => ({}),
+  homedir: () => "/home",
   tmpdir: () => "/tmp",
   release: () => "6.1.0",
   availableParallelism: () => CORES,
@@ -77,7 +78,12 @@ export function createBuiltins(parts: {
       setImmediate: () => new Promise<void>((resolve) => time.setImmediate(resolve)),
     },
     os: MACHINE,
-    fs: { ...replaceFunctions(fs, refuse), ...SYNCHRONOUS_FS, existsSync: () => false },
+    fs: {
+      ...replaceFunctions(fs, refuse),
+      ...SYNCHRONOUS_FS,
+      ...createFsStreams(mounts),
+      existsSync: () => false,
+    },
     "fs/promises": {
       ...replaceFunctions(fs.promises, async () => refuse()),
       ...createFsPromises(mounts),

@@ -62,8 +62,7 @@ export function createCrypto(random: ByteSource) {
       crypto.verify(
         "sha256",
         toBuffer(data),
-        // After Node 20, jose creates a real key without calling `importKey`.
-        { key: "key" in key ? key.key : crypto.KeyObject.from(key), dsaEncoding: "ieee-p1363" },
+        { key: toKeyObject(key), dsaEncoding: "ieee-p1363" },
         toBuffer(signature),
       ),
   };
@@ -77,8 +76,16 @@ export function createCrypto(random: ByteSource) {
       done: (error: null, key: Buffer) => void,
     ) => queueMicrotask(() => done(null, crypto.scryptSync(secret, salt, size, { cost: 2 }))),
     sign: (_: string, data: Bytes, { key }: { key: KeyObject }) => sign(key, data, random),
+    KeyObject: new Proxy(crypto.KeyObject, {
+      get: (target, name) => (name === "from" ? toKeyObject : Reflect.get(target, name)),
+    }),
     webcrypto: { subtle },
   };
+}
+
+/** Also accepts a real key, which jose creates without `importKey` after Node 20. */
+function toKeyObject(key: CryptoKey | crypto.webcrypto.CryptoKey): KeyObject {
+  return "key" in key ? key.key : crypto.KeyObject.from(key);
 }
 
 /** Returns a random scalar `d` and the coordinates of the generator multiplied by it. */

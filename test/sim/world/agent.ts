@@ -70,7 +70,6 @@ export class SimAgent implements WorldAgent, FaultTarget {
   readonly runs: Run[] = [];
   id: NodeId;
   run: Run | undefined;
-  /** The log version of the installed build, if it is an older one. Applies from the next start. */
   logVersion: number | undefined;
   /** The hooks that apply to this machine. */
   features: ReadonlyMap<string, FeatureRun>;

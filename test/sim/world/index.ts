@@ -28,6 +28,14 @@ export { KubernetesClient } from "./kubernetes/client.ts";
 /** @public */
 export { chooseFeatures, createPlan, listChoices } from "./plan.ts";
 /** @public */
+export { planAllPairs, planSample } from "./promises/chains.ts";
+/** @public */
+export { getKind, KINDS } from "./promises/kinds.ts";
+/** @public */
+export { PROMISES } from "./promises/promises.ts";
+/** @public */
+export { walkChain } from "./promises/walk.ts";
+/** @public */
 export { damageLog, followAdvice, runRecover } from "./storage/recovery-operator.ts";
 /** @public */
 export { VolumeClient } from "./volumes/client.ts";

@@ -40,6 +40,14 @@ export interface WorldPlan {
   /** How long faults are injected at random. Those that have not happened by then follow. */
   readonly stormMs: number;
   readonly convergesWithinMs: number;
+  /** The events to walk through, in a run of the table of promises. */
+  readonly chain: Chain | undefined;
+}
+
+/** A kind of cluster, and the events that happen to it in this order. */
+export interface Chain {
+  readonly kind: string;
+  readonly events: readonly string[];
 }
 
 /** Operations and invariants that plug into the world. `features.ts` lists them. */
@@ -135,6 +143,8 @@ export interface WorldAgent {
   host: string;
   /** The node ID, which changes if the machine is replaced. */
   readonly id: string;
+  /** The log version of the installed build, if it is an older one. Applies from the next start. */
+  logVersion: number | undefined;
   /** The address for the real client library, which runs on virtual sockets and time. */
   readonly httpAddress: string;
   readonly disk: SimDisk;

@@ -3,7 +3,7 @@ import { SimRandom } from "../engine/random.ts";
 import { FAULTS, type FaultProfile, generateFaultProfile, NO_FAULTS } from "../fault-profile.ts";
 import { SMALL_LIMITS } from "../small-limits.ts";
 import { DEGRADATIONS } from "./degradations.ts";
-import type { Feature, WorldPlan } from "./interfaces.ts";
+import type { Chain, Feature, WorldPlan } from "./interfaces.ts";
 import { STORE_WORLD_SHARES, STORE_WORLD_SIZE, type WorldSize } from "./store-world.ts";
 import { YEAR_WORLD_SHARES, YEAR_WORLD_SIZE } from "./year/shares.ts";
 
@@ -70,6 +70,7 @@ export interface PlanOptions {
   readonly featureNames?: readonly string[] | undefined;
   /** Forces these on with their requirements, and all other choices and features off. */
   readonly exactly?: readonly string[] | undefined;
+  readonly chain?: Chain;
 }
 
 export function listChoices(features: readonly Feature[]): readonly Choice[] {
@@ -147,6 +148,7 @@ export function createPlan(options: PlanOptions, features: readonly Feature[]): 
     faults: chosen.has("faults") ? chooseFaults(seed, chosen) : NO_FAULTS,
     stormMs: options.stormMs ?? size.stormMs,
     convergesWithinMs: options.convergesWithinMs ?? CONVERGES_WITHIN_MS,
+    chain: options.chain,
   };
 }
 

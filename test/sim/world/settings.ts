@@ -48,7 +48,7 @@ function buildClusterSettings(world: World, agent: WorldAgent, random: SimRandom
     retry_join: servers.filter((server) => server !== agent).map(({ host }) => host),
     retry_interval: "2s",
     // Without a gossip key, ACLs and workloads need this.
-    serf_lan_allowed_cidrs: ["10.0.0.0/8"],
+    ...(!hasOperator(world) && { serf_lan_allowed_cidrs: ["10.0.0.0/8"] }),
     ...(!plan.usesDefaults && {
       autopilot: { cleanup_dead_servers: random.chance(0.5), server_stabilization_time: "1s" },
     }),
@@ -58,7 +58,12 @@ function buildClusterSettings(world: World, agent: WorldAgent, random: SimRandom
 
 /** Returns whether the agents use the management token, instead of tokens that a feature sets. */
 function sharesManagementToken(world: World): boolean {
-  return world.plan.acls && !world.has("year");
+  return world.plan.acls && !hasOperator(world);
+}
+
+/** Returns whether a simulated operator chooses the security settings and the tokens. */
+function hasOperator(world: World): boolean {
+  return world.has("year") || world.plan.chain !== undefined;
 }
 
 export function listInterfaces({ host: address }: WorldAgent): readonly NetInterface[] {

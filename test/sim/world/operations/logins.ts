@@ -3,7 +3,7 @@ import { type CertificateAuthority, createCa } from "../../../../src/lib/pki/ind
 import { Api, addWebServer, select } from "../api.ts";
 import type { Feature } from "../interfaces.ts";
 
-const ISSUER = "https://issuer.test";
+export const ISSUER = "https://issuer.test";
 const DAY_SECONDS = 86_400;
 
 interface Login {
@@ -74,7 +74,7 @@ function listLogins({ key, certificate }: CertificateAuthority): readonly Login[
   ];
 }
 
-function signJwt(pem: string, aud: string): string {
+export function signJwt(pem: string, aud: string): string {
   const now = Math.floor(Date.now() / 1000);
   const period = { nbf: now - DAY_SECONDS, exp: now + DAY_SECONDS };
   const claims = { iss: ISSUER, aud, app: { name: "billing" }, groups: ["staff"], ...period };

@@ -1,5 +1,7 @@
+import { EVENTS } from "../promises/events.ts";
 import type { WorldSize } from "../store-world.ts";
-import { OPERATIONS } from "./operations.ts";
+
+export const YEAR_EVENTS = EVENTS.filter(({ yearShare }) => yearShare !== undefined);
 
 export const YEAR_WORLD_SIZE: WorldSize = {
   servers: [3, 3, 3, 1],
@@ -17,5 +19,5 @@ export const YEAR_WORLD_SHARES: Readonly<Record<string, number>> = {
   swarm: 1,
   acls: 1,
   year: 1,
-  ...Object.fromEntries(OPERATIONS.map(({ name, share }) => [name, share])),
+  ...Object.fromEntries(YEAR_EVENTS.map(({ name, yearShare = 0 }) => [name, yearShare])),
 };

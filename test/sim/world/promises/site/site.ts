@@ -1,36 +1,54 @@
 import assert from "node:assert/strict";
 import {
   type CertificateAuthority,
+  type CertificateKeyPair,
   createCa,
-  issueCertificate,
-} from "../../../../src/lib/pki/index.ts";
-import { WALL_START } from "../../engine/process.ts";
-import type { SimRandom } from "../../engine/random.ts";
-import type { HttpRequestOptions, HttpResult, Settings, World, WorldAgent } from "../interfaces.ts";
-import { describeResult } from "../requests.ts";
+  issueAgentCertificate,
+} from "../../../../../src/lib/pki/index.ts";
+import { LOG_VERSION } from "../../../../../src/model/index.ts";
+import { findKeyFile } from "../../../disk/key-file.ts";
+import { WALL_START } from "../../../engine/process.ts";
+import type { SimRandom } from "../../../engine/random.ts";
+import type {
+  HttpRequestOptions,
+  HttpResult,
+  Settings,
+  World,
+  WorldAgent,
+} from "../../interfaces.ts";
+import { describeResult } from "../../requests.ts";
+import type { ClusterKind } from "../kinds.ts";
 
 export const DAY_MS = 86_400_000;
 /** The lifetime that `tls cert create` gives a certificate. */
-const CERTIFICATE_LIFETIME_MS = 365 * DAY_MS;
+const CERTIFICATE_DAYS = 365;
 /** Shorter than the default, because every revocation waits for it. */
-export const TOKEN_TTL_MS = 3_000;
+export const TOKEN_TTL_MS = 500;
 /** Covers an election, a rejoin and a leave. */
 export const PATIENCE_MS = 90_000;
-const RETRY_DELAY_MS = 1_000;
+export const RETRY_DELAY_MS = 500;
+/** The first addresses of the machines, and those to which they move. */
+const OWN_NETWORKS = ["10.0.0.0/24", "10.0.3.0/24"];
 
 /** What the operator keeps for one machine. */
 interface Machine {
   /** The `acl.tokens` in its files. */
   readonly tokens: Record<string, string>;
   leavesOnTerminate: boolean;
+  /** The services and node checks that its files define for the probes of promises. */
+  readonly services: Map<string, Settings>;
+  readonly checks: Map<string, Settings>;
   /** The `set-agent-token` for each kind of token that waits until the machine is back. */
   readonly missedCommands: Map<string, () => Promise<void>>;
 }
 
-/** A secured cluster as its operator sees it: the machines, their files, and commands. */
+/** A cluster as its operator sees it: the machines, their files, and commands. */
 export class Site {
   readonly world: World;
   readonly random: SimRandom;
+  readonly kind: ClusterKind;
+  /** The agents that a partition has cut off from the majority. */
+  isolated: readonly WorldAgent[] = [];
   /** Whether a token from `set-agent-token` must survive a restart. */
   readonly persistsTokens: boolean;
   /** The key that the operator has chosen last. After `init`, it is that of the first server. */
@@ -39,15 +57,25 @@ export class Site {
   ca: CertificateAuthority | undefined;
   readonly #machines = new Map<WorldAgent, Machine>();
   #serial = 0;
+  #addresses = 0;
+  #hasCurrentFormat = false;
 
-  constructor(world: World, random: SimRandom) {
+  constructor(world: World, random: SimRandom, kind: ClusterKind) {
+    this.kind = kind;
     this.world = world;
     this.random = random;
     this.persistsTokens = world.plan.swarm || random.chance(0.5);
     this.gossipKey = this.generateGossipKey();
     for (const agent of world.agents) {
       const leavesOnTerminate = !this.isServer(agent) && random.chance(0.5);
-      this.#machines.set(agent, { tokens: {}, leavesOnTerminate, missedCommands: new Map() });
+      this.#machines.set(agent, {
+        tokens: {},
+        leavesOnTerminate,
+        services: new Map(),
+        checks: new Map(),
+        missedCommands: new Map(),
+      });
+      this.routeConnections(agent);
     }
   }
 
@@ -74,6 +102,20 @@ export class Site {
     return this.running.filter((agent) => hasAllServers || !this.isServer(agent));
   }
 
+  /** The machines that have the operator's decisions: the last server, and then the clients. */
+  get subjects(): readonly WorldAgent[] {
+    return this.world.agents.slice(this.world.plan.servers - 1);
+  }
+
+  /** Whether the cluster has the data format of this version, which it then keeps. */
+  get hasCurrentFormat(): boolean {
+    const { plan, agents } = this.world;
+    this.#hasCurrentFormat ||=
+      plan.oldLogVersion === undefined ||
+      agents.some(({ server }) => server?.state.clusterVersion === LOG_VERSION);
+    return this.#hasCurrentFormat;
+  }
+
   get wallMs(): number {
     const { now, skippedMs } = this.world.scheduler;
     return WALL_START + skippedMs + Math.floor(now);
@@ -81,6 +123,27 @@ export class Site {
 
   isServer(agent: WorldAgent): boolean {
     return this.world.agents.indexOf(agent) < this.world.plan.servers;
+  }
+
+  pickServer(): WorldAgent {
+    const reachable = this.runningServers.filter((agent) => !this.isolated.includes(agent));
+    return this.random.pick(reachable);
+  }
+
+  /** Returns the machines that an event hits. The table hits all subjects, and a year any one. */
+  pickTargets(isEligible: (agent: WorldAgent) => boolean = () => true): readonly WorldAgent[] {
+    if (this.world.plan.chain !== undefined) return this.subjects.filter(isEligible);
+    return [this.random.pick(this.restartable.filter(isEligible))];
+  }
+
+  /** Gives a client the second address that its kind of cluster calls for. */
+  routeConnections(agent: WorldAgent): void {
+    if (!this.#isAnonymous(agent)) return;
+    this.world.internet.sourceAddresses.set(agent.host, agent.host.replace(/^10\.0\./, "10.1."));
+  }
+
+  #isAnonymous(agent: WorldAgent): boolean {
+    return this.kind.tls?.hasAnonymousClients === true && !this.isServer(agent);
   }
 
   getMachine(agent: WorldAgent): Machine {
@@ -92,30 +155,51 @@ export class Site {
     return ++this.#serial;
   }
 
+  allocateAddress(): string {
+    return `10.0.3.${++this.#addresses}`;
+  }
+
   generateGossipKey(): string {
     return Buffer.from(this.random.bytes(32)).toString("base64");
   }
 
   trace(line: string): void {
-    this.world.scheduler.trace(`year: ${line}`);
+    this.world.scheduler.trace(`operator: ${line}`);
   }
 
   /** Returns the agent's configuration file. */
   getSettings(agent: WorldAgent): Settings {
-    const { tokens, leavesOnTerminate } = this.getMachine(agent);
+    const { kind, world } = this;
+    const { tokens, leavesOnTerminate, services, checks } = this.getMachine(agent);
     const acl = { tokens, token_ttl: `${TOKEN_TTL_MS}ms` };
-    const common = { leave_on_terminate: leavesOnTerminate, acl };
-    if (this.world.plan.swarm) return common;
+    const common = {
+      leave_on_terminate: leavesOnTerminate,
+      data_key_file: findKeyFile(agent.disk),
+      services: [...services.values()],
+      checks: [...checks.values()],
+      acl,
+    };
+    if (kind.isSwarm) return common;
     return {
       ...common,
       acl: { ...acl, enable_token_persistence: this.persistsTokens },
-      encrypt: this.gossipKey,
+      ...(world.plan.chain && { autopilot: { server_stabilization_time: "1s" } }),
+      ...(kind.hasGossipKey && { encrypt: this.gossipKey }),
+      ...(!kind.hasGossipKey && kind.servers > 1 && { serf_lan_allowed_cidrs: OWN_NETWORKS }),
+      ...this.#getTlsSettings(agent),
+    };
+  }
+
+  #getTlsSettings(agent: WorldAgent): Settings {
+    const { tls } = this.kind;
+    if (tls === undefined) return {};
+    const own = { cert_file: getTlsPath(agent, "cert"), key_file: getTlsPath(agent, "key") };
+    return {
       ca_file: getTlsPath(agent, "ca"),
-      cert_file: getTlsPath(agent, "cert"),
-      key_file: getTlsPath(agent, "key"),
+      ...(!this.#isAnonymous(agent) && own),
       verify_outgoing: true,
-      verify_server_hostname: true,
-      verify_incoming_rpc: true,
+      verify_server_hostname: tls.verifiesIncoming,
+      verify_incoming_rpc: tls.verifiesIncoming,
     };
   }
 
@@ -124,14 +208,25 @@ export class Site {
     return this.ca;
   }
 
+  /** Writes the files that a new machine needs for TLS, if its cluster uses any. */
+  async installTlsFiles(agent: WorldAgent): Promise<void> {
+    if (this.kind.tls === undefined) return;
+    writeTlsFile(agent, "ca", (this.ca ?? (await this.replaceCa())).certificate);
+    await this.installCertificate(agent);
+  }
+
   /** Gives a machine a new certificate from the current CA. */
   async installCertificate(agent: WorldAgent): Promise<void> {
+    if (this.#isAnonymous(agent)) return;
     const name = `${this.isServer(agent) ? "server" : "client"}.dc1.consul`;
-    const { certificate, key } = await issueCertificate(this.ca ?? assert.fail("There is no CA"), {
-      subject: { commonName: name, unit: "agents", organization: "site" },
-      addresses: [name],
+    const ca = this.ca ?? assert.fail("There is no CA");
+    const { certificate, key } = await issueAgentCertificate(ca, {
+      commonName: name,
+      dnsNames: [name],
+      ipAddresses: [],
+      usages: this.kind.tls?.usages ?? [],
       now: this.wallMs,
-      lifetimeMs: CERTIFICATE_LIFETIME_MS,
+      days: CERTIFICATE_DAYS,
     });
     writeTlsFile(agent, "cert", certificate);
     writeTlsFile(agent, "key", key);
@@ -150,7 +245,7 @@ export class Site {
     const { scheduler } = this.world;
     for (const deadline = scheduler.now + PATIENCE_MS; ; await scheduler.sleep(RETRY_DELAY_MS)) {
       const result = await agent.http(method, `/v1/${path}`, options);
-      if (result.status === 200) return result;
+      if (result.status >= 200 && result.status < 300) return result;
       const failure = `${method} ${path} on ${agent.name}: ${describeResult(result)}`;
       if (scheduler.now > deadline) this.fail("routine command", failure);
     }
@@ -158,7 +253,7 @@ export class Site {
 
   /** Like `call`, on any running server. */
   administer(method: string, path: string, body?: unknown): Promise<HttpResult> {
-    return this.call(this.random.pick(this.runningServers), method, path, { body });
+    return this.call(this.pickServer(), method, path, { body });
   }
 
   async reload(agent: WorldAgent): Promise<void> {
@@ -189,8 +284,8 @@ export class Site {
 
   /** Fails the seed with a violated invariant, and ends the operation. */
   fail(rule: string, details: string): never {
-    const { scheduler, plan } = this.world;
-    scheduler.fail(rule, `${details}, in a cluster from ${plan.swarm ? "init" : "files"}`);
+    const { scheduler } = this.world;
+    scheduler.fail(rule, `${details}, in a cluster of the kind ${this.kind.name}`);
     throw scheduler.failure;
   }
 }
@@ -210,4 +305,10 @@ export function writeTlsFile(agent: WorldAgent, file: TlsFile, pem: string): voi
   const created = disk.tree.createFile(getTlsPath(agent, file));
   disk.write(created, Buffer.from(pem), 0);
   disk.tree.sync(created);
+}
+
+/** Returns the certificate and key that an agent has from its swarm or from its files. */
+export function readCertificate(agent: WorldAgent): CertificateKeyPair {
+  const issued = agent.running?.identity;
+  return issued ?? { certificate: readTlsFile(agent, "cert"), key: readTlsFile(agent, "key") };
 }

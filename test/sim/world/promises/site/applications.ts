@@ -1,12 +1,12 @@
-import { addCheckTargets } from "../discovery/targets.ts";
-import type { AgentPlatform, Settings, WorldAgent } from "../interfaces.ts";
+import { addCheckTargets } from "../../discovery/targets.ts";
+import type { AgentPlatform, Settings, WorldAgent } from "../../interfaces.ts";
 import type { Site } from "./site.ts";
 import type { Token, Tokens } from "./tokens.ts";
 
 export const SERVICE = "web";
-const CHECK_INTERVAL = "3s";
-/** Longer than the year, so that no skipped day ends it. */
-const HEARTBEAT_TTL = "9000h";
+const CHECK_INTERVAL = "1s";
+/** Longer than any run, so that no skipped day ends it. */
+const HEARTBEAT_TTL = "90000h";
 
 /** `file` is defined in the agent's configuration. The others register through the API. */
 const KINDS = ["http", "ttl", "file"] as const;

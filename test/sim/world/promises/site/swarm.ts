@@ -1,4 +1,6 @@
-import type { WorldAgent } from "../interfaces.ts";
+import type { WorldAgent } from "../../interfaces.ts";
+import type { Via } from "../interfaces.ts";
+import type { OperatedCluster } from "./cluster.ts";
 import type { Site } from "./site.ts";
 
 export type Role = "Worker" | "Manager";
@@ -17,6 +19,27 @@ interface SwarmInfo {
 
 export async function inspectSwarm(site: Site): Promise<Swarm> {
   return (await site.administer("GET", "engine/swarm")).json<Swarm>();
+}
+
+/** Replaces one of the join tokens. */
+export async function replaceJoinToken(
+  { site, operator }: OperatedCluster,
+  role: Role,
+  via?: Via,
+): Promise<void> {
+  const { Version, Spec } = await inspectSwarm(site);
+  const path = `engine/swarm/update?version=${Version.Index}&rotate${role}Token=true`;
+  const cli = `swarm join-token --rotate ${role.toLowerCase()}`;
+  await operator.send({ cli, http: ["POST", path, Spec] }, via);
+}
+
+export async function removeNode(
+  { operator }: OperatedCluster,
+  id: string,
+  via?: Via,
+): Promise<void> {
+  const http = ["DELETE", `engine/nodes/${id}?force=true`] as const;
+  await operator.send({ cli: `node rm --force ${id}`, http }, via);
 }
 
 export async function readSwarmInfo(site: Site, agent: WorldAgent): Promise<SwarmInfo> {

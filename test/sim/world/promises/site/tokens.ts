@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
-import { generateUuid } from "../../../../src/server/index.ts";
-import { defineCases } from "../cases.ts";
-import type { WorldAgent } from "../interfaces.ts";
-import type { Revocations } from "./revocations.ts";
+import { generateUuid } from "../../../../../src/server/index.ts";
+import { defineCases } from "../../cases.ts";
+import type { WorldAgent } from "../../interfaces.ts";
+import { REVOKED_TOKEN, refuseToken } from "../decisions/revocations.ts";
+import type { Via } from "../interfaces.ts";
+import type { OperatedCluster } from "./cluster.ts";
 import { type Site, TOKEN_TTL_MS } from "./site.ts";
 
 const countRenewal = defineCases("year/renewed node tokens", ["join-token-rotations"]);
@@ -24,38 +26,54 @@ export type Delivery = "set-agent-token" | "reload";
 export class Tokens {
   management: Token;
   dns: Token;
+  /** Registers the instances that the probes of promises look at. */
+  readonly registrar: Token;
   /** The agent tokens of a cluster from configuration files. */
   readonly ofAgents = new Map<WorldAgent, Token>();
+  /** The secrets that have been deleted or have expired. */
+  readonly retired = new Set<string>();
+  readonly #cluster: OperatedCluster;
   readonly #site: Site;
-  readonly #revocations: Revocations;
   /** The tokens that are in use, and must exist again after a restore. */
   readonly #valid = new Set<Token>();
+  readonly #disposable = new Map<string, Token>();
   /** The token that each node of a swarm was last seen with. */
   readonly #ofNodes = new Map<WorldAgent, string>();
 
-  constructor(site: Site, revocations: Revocations) {
+  constructor(cluster: OperatedCluster) {
+    const { site } = cluster;
     const { agents, plan, managementToken } = site.world;
     this.#site = site;
-    this.#revocations = revocations;
+    this.#cluster = cluster;
     this.management = { secret: managementToken, purpose: MANAGEMENT, rules: "" };
     this.#valid.add(this.management);
     this.dns = this.choose("dns", DNS_RULES);
+    this.registrar = this.choose("registrar", 'service_prefix "" { policy = "write" }');
     const hasDnsTokenInFiles = site.random.chance(0.5);
-    for (const agent of agents) {
+    for (const agent of plan.acls ? agents : []) {
       const { tokens } = site.getMachine(agent);
       if (hasDnsTokenInFiles) tokens["dns"] = this.dns.secret;
       if (plan.swarm) continue;
       const token = this.chooseForAgent(agent.name);
       this.ofAgents.set(agent, token);
       tokens["agent"] = token.secret;
-      if (site.isServer(agent)) tokens["master"] = managementToken;
+      if (site.isServer(agent) && site.kind.acls === "master") tokens["master"] = managementToken;
     }
   }
 
   /** Chooses the secret of a token, without creating it. */
   choose(purpose: string, rules: string): Token {
-    const token = { secret: generateUuid(this.#site.random), purpose, rules };
+    const { world, random } = this.#site;
+    const token = { secret: world.plan.acls ? generateUuid(random) : "", purpose, rules };
     this.#valid.add(token);
+    return token;
+  }
+
+  /** Returns the same token for each use of a purpose. `createMissing` does not create it. */
+  getDisposable(purpose: string, rules: string): Token {
+    const token = this.#disposable.get(purpose) ?? this.choose(purpose, rules);
+    this.#valid.delete(token);
+    this.#disposable.set(purpose, token);
     return token;
   }
 
@@ -69,8 +87,13 @@ export class Tokens {
 
   /** Creates each chosen token that the store lacks, with its policy. */
   async createMissing(): Promise<void> {
-    for (const token of this.#valid)
-      if ((await this.findAccessor(token.secret)) === undefined) await this.#create(token);
+    if (!this.#site.world.plan.acls) return;
+    for (const token of this.#valid) await this.ensure(token);
+  }
+
+  /** Creates a token unless the store has it, and returns its accessor ID. */
+  async ensure(token: Token, lifetime?: string): Promise<string> {
+    return (await this.findAccessor(token.secret)) ?? this.#create(token, lifetime);
   }
 
   /** Creates a token with the same permissions. */
@@ -82,15 +105,21 @@ export class Tokens {
 
   /** Deletes a token, and waits until the agents' caches have let it go. */
   async revoke(token: Token): Promise<void> {
-    await this.#site.administer("DELETE", `acl/token/${await this.findAccessor(token.secret)}`);
+    await this.delete(await this.ensure(token));
     await this.retire(token);
+  }
+
+  async delete(accessor: string, via?: Via): Promise<void> {
+    const http = ["DELETE", `acl/token/${accessor}`] as const;
+    await this.#cluster.operator.send({ cli: `acl token delete -id ${accessor}`, http }, via);
   }
 
   /** Records that a token was deleted or has expired, and waits for the agents' caches. */
   async retire(token: Token): Promise<void> {
     this.#valid.delete(token);
-    this.#revocations.addToken(token.purpose, token.secret);
+    this.retired.add(token.secret);
     await this.#site.world.scheduler.sleep(TOKEN_TTL_MS);
+    this.#cluster.ledger.add(REVOKED_TOKEN, refuseToken(this.#cluster, token));
   }
 
   /** Returns the accessor ID of a token, or `undefined` if the leader refuses its secret. */
@@ -113,9 +142,11 @@ export class Tokens {
     const { tokens, missedCommands } = site.getMachine(agent);
     site.trace(`${agent.name} gets its ${kind} token by ${how}`);
     if (how === "reload" || !site.persistsTokens) tokens[kind] = token.secret;
-    const body = { Token: token.secret };
-    const set = async (): Promise<void> =>
-      void (await site.call(agent, "PUT", `agent/token/${kind}`, { body }));
+    const set = async (): Promise<void> => {
+      const cli = `acl set-agent-token ${kind} ${token.secret}`;
+      const http = ["PUT", `agent/token/${kind}`, { Token: token.secret }] as const;
+      await this.#cluster.operator.send({ cli, http, agent });
+    };
     if (agent.running !== undefined) await (how === "reload" ? site.reload(agent) : set());
     else if (how === "reload") missedCommands.delete(kind);
     else missedCommands.set(kind, set);
@@ -135,16 +166,20 @@ export class Tokens {
     }
   }
 
-  async #create({ secret, purpose: Name, rules: Rules }: Token, lifetime?: string): Promise<void> {
+  async #create(
+    { secret, purpose: Name, rules: Rules }: Token,
+    lifetime?: string,
+  ): Promise<string> {
     const site = this.#site;
     const policies = (await site.administer("GET", "acl/policies")).json<{ Name: string }[]>();
     if (!policies.some((policy) => policy.Name === Name))
       await site.administer("PUT", "acl/policy", { Name, Rules });
-    await site.administer("PUT", "acl/token", {
+    const created = await site.administer("PUT", "acl/token", {
       SecretID: secret,
       Description: Name,
       Policies: [{ Name }],
       ExpirationTTL: lifetime,
     });
+    return created.json<{ AccessorID: string }>().AccessorID;
   }
 }

@@ -1,8 +1,8 @@
-import type { ClusterOverview, ProblemCode } from "../../../../src/model/index.ts";
-import { findDisagreement } from "../agreement.ts";
-import { defineCases } from "../cases.ts";
-import type { WorldAgent } from "../interfaces.ts";
-import { describeResult } from "../requests.ts";
+import type { ClusterOverview, ProblemCode } from "../../../../../src/model/index.ts";
+import { findDisagreement } from "../../agreement.ts";
+import { defineCases } from "../../cases.ts";
+import type { WorldAgent } from "../../interfaces.ts";
+import { describeResult } from "../../requests.ts";
 import { type Applications, SERVICE } from "./applications.ts";
 import type { Site } from "./site.ts";
 
@@ -13,7 +13,7 @@ const countReported = defineCases("year/mismatches that status reports", ["dns-t
 
 /** Covers two full syncs of an agent, and the minute after which `status` reports a failure. */
 const SETTLES_WITHIN_MS = 180_000;
-const POLL_INTERVAL_MS = 1_500;
+const POLL_INTERVAL_MS = 500;
 const DNS_BYTES = 4096;
 /** These name a node whenever its application fails, which says nothing about its agent. */
 const APPLICATION_PROBLEMS: readonly ProblemCode[] = ["check-failing", "service-lost"];
@@ -27,7 +27,7 @@ interface Mismatch {
 interface HealthEntry {
   readonly Node: { readonly Node: string; readonly Address: string };
   readonly Service: { readonly Port: number };
-  readonly Checks: readonly { readonly Status: string }[];
+  readonly Checks: readonly { readonly Status: string; readonly Type: string }[];
 }
 
 /** Compares the applications, their agents' checks, and health and DNS on every agent. */
@@ -44,8 +44,10 @@ export class DiscoveryRule {
   async expectRight(after: string): Promise<void> {
     const { world } = this.#site;
     await this.#poll("discovery", after, async () => {
+      const disagreement = findDisagreement(world);
+      if (disagreement !== undefined) return disagreement;
       for await (const { text } of this.#findMismatches()) return text;
-      return findDisagreement(world);
+      return undefined;
     });
     for (const [agent, { isHealthy }] of this.#applications.instances) {
       if (agent.running !== undefined) (isHealthy ? countPassing : countFailing)();
@@ -118,7 +120,8 @@ export class DiscoveryRule {
   *#compareOwnChecks(agent: WorldAgent): Generator<Mismatch> {
     const instance = this.#applications.instances.get(agent);
     const expected = instance ? `${instance.id} ${toStatus(instance.isHealthy)}` : "";
-    const checks = agent.running?.local?.checks() ?? [];
+    const all = agent.running?.local?.checks() ?? [];
+    const checks = all.filter(({ serviceId }) => serviceId.startsWith(SERVICE));
     const actual = checks.map(({ serviceId, status }) => `${serviceId} ${status}`).join();
     if (actual !== expected)
       yield { node: agent.name, text: `${agent.name} has [${actual}] instead of [${expected}]` };
@@ -135,8 +138,8 @@ export class DiscoveryRule {
         ? `${agent.host}:${instance.port} ${toStatus(instance.isHealthy)}`
         : "";
       const actual = entries
-        .filter((entry) => entry.Node.Node === node && (agent !== undefined || isPassing(entry)))
-        .map((entry) => `${formatEndpoint(entry)} ${toStatus(isPassing(entry))}`)
+        .filter((entry) => entry.Node.Node === node && (agent !== undefined || isHealthy(entry)))
+        .map((entry) => `${formatEndpoint(entry)} ${toStatus(isHealthy(entry))}`)
         .join();
       if (actual === expected) continue;
       const subject = agent === undefined ? `${node}, which is off` : node;
@@ -171,6 +174,11 @@ async function* compareDns(
 
 function isPassing({ Checks }: HealthEntry): boolean {
   return Checks.every(({ Status }) => Status === "passing");
+}
+
+/** Ignores maintenance, which has its own promises. */
+function isHealthy({ Checks }: HealthEntry): boolean {
+  return Checks.every(({ Status, Type }) => Status === "passing" || Type === "maintenance");
 }
 
 function formatEndpoint({ Node, Service }: HealthEntry): string {

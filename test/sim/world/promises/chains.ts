@@ -1,0 +1,57 @@
+// Plans the runs of the table. Each is a chain of events, whose neighbors are the pairs it covers.
+import { SimRandom } from "../../engine/random.ts";
+import type { Chain } from "../interfaces.ts";
+import { DOWNGRADE, UPGRADE } from "./events/upgrades.ts";
+import { listEvents } from "./events.ts";
+import type { ClusterKind } from "./kinds.ts";
+
+/** A longer chain saves setups, but takes longer to replay. */
+const TRAILS_PER_CHAIN = 2;
+
+/** Returns chains that have every ordered pair of the kind's events that can occur. */
+export function planAllPairs(kind: ClusterKind, seed: number): readonly Chain[] {
+  const random = new SimRandom(seed, `pairs of ${kind.name}`);
+  const events = shuffle(listRepeatable(kind), random);
+  const trails = listTrails(events, random);
+  const chains: string[][] = [];
+  while (trails.length > 0) chains.push(trails.splice(0, TRAILS_PER_CHAIN).flat());
+  // An upgrade happens once, so each pair with it needs its own cluster.
+  const at = (index: number): string => events[index % events.length] ?? "";
+  for (const [index, event] of events.entries())
+    chains.push([event, DOWNGRADE, at(index + 1), UPGRADE, at(index + 2)]);
+  chains.push([DOWNGRADE, DOWNGRADE, UPGRADE]);
+  return chains.map((each) => ({ kind: kind.name, events: each }));
+}
+
+/** Returns chains that have each of the kind's events once. */
+export function planSample(kind: ClusterKind, seed: number): readonly Chain[] {
+  const random = new SimRandom(seed, `sample of ${kind.name}`);
+  const events = shuffle(listRepeatable(kind), random);
+  return [events.slice(2), [events[0] ?? "", DOWNGRADE, UPGRADE, events[1] ?? ""]].map((each) => ({
+    kind: kind.name,
+    events: each,
+  }));
+}
+
+function listRepeatable(kind: ClusterKind): readonly string[] {
+  const names = listEvents(kind).map(({ name }) => name);
+  return names.filter((name) => name !== UPGRADE && name !== DOWNGRADE);
+}
+
+/**
+ * Cuts an Euler tour of all ordered pairs into one trail for each event. With the events on a circle,
+ * a trail takes one step of each length, so the rotations of one trail have each pair exactly once.
+ */
+function listTrails(events: readonly string[], random: SimRandom): string[][] {
+  const offsets = [0];
+  for (const step of shuffle([...events.keys()], random))
+    offsets.push((offsets.at(-1) ?? 0) + step);
+  return events.map((_, start) =>
+    offsets.map((offset) => events[(start + offset) % events.length] ?? ""),
+  );
+}
+
+function shuffle<T>(items: readonly T[], random: SimRandom): readonly T[] {
+  const ranked = items.map((item) => ({ item, rank: random.float() }));
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item);
+}

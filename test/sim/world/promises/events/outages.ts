@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import { IncidentOperator } from "../../incidents/operator.ts";
+import type { WorldAgent } from "../../interfaces.ts";
+import { STALE_READ_AGE } from "../decisions/keys.ts";
+import type { OperatedCluster } from "../site/cluster.ts";
+import type { Site } from "../site/site.ts";
+
+const PARTITION_MS = [2_500, 7_000] as const;
+/** The longest time for which a server is polled closely after a partition. */
+const CATCH_UP_MS = 300;
+
+export async function waitForLeader(site: Site): Promise<WorldAgent> {
+  const isElected = (): boolean =>
+    site.runningServers.some(
+      (agent) => agent === site.world.leader() && !site.isolated.includes(agent),
+    );
+  await site.waitFor("a leader is elected", isElected);
+  return site.world.leader() ?? assert.fail("There is no leader");
+}
+
+/** Kills the agents of the leader and the clients. */
+export async function crash({ site, ledger }: OperatedCluster): Promise<boolean> {
+  const victims = [await waitForLeader(site), ...site.runningClients];
+  for (const agent of victims) agent.crash(false);
+  if (site.runningServers.length > 0) await ledger.revise(victims);
+  await Promise.all(victims.map((agent) => site.start(agent)));
+  return true;
+}
+
+/** Cuts the power of all machines, whose disks lose what they have not synced. */
+export async function cutAllPower({ site }: OperatedCluster): Promise<boolean> {
+  const { agents } = site.world;
+  for (const agent of agents) agent.crash(true);
+  await Promise.all(agents.map((agent) => site.start(agent)));
+  return true;
+}
+
+export async function transferLeadership({ site, operator }: OperatedCluster): Promise<boolean> {
+  const previous = await waitForLeader(site);
+  const { id } = site.random.pick(site.runningServers.filter((agent) => agent !== previous));
+  const http = ["POST", `operator/raft/transfer-leader?id=${id}`] as const;
+  await operator.send({ cli: `operator raft transfer-leader -id=${id}`, http });
+  await site.waitFor("another server leads", () => site.world.leader() !== previous);
+  return true;
+}
+
+/** Cuts off a server and the last client, while the operator works with the majority. */
+export async function partition({ site, ledger }: OperatedCluster): Promise<boolean> {
+  const { world, random } = site;
+  const { scheduler } = world;
+  const server = random.chance(0.5) ? await waitForLeader(site) : site.pickServer();
+  site.isolated = [server, ...site.runningClients.slice(-1)];
+  {
+    using _cut = world.partition(site.isolated, world.agents);
+    await waitForLeader(site);
+    await ledger.revise(site.isolated);
+    await scheduler.sleep(random.between(...PARTITION_MS));
+  }
+  site.isolated = [];
+  const getIndex = (agent?: WorldAgent): number => agent?.server?.raft.status().appliedIndex ?? 0;
+  const [index, deadline] = [getIndex(world.leader()), scheduler.now + CATCH_UP_MS];
+  const isDone = (): boolean => getIndex(server) >= index || scheduler.now > deadline;
+  await ledger.pollClosely(STALE_READ_AGE, server, isDone);
+  return true;
+}
+
+/** Recovers the store on the leader after the others have lost power. They then return. */
+export async function recover({ site }: OperatedCluster): Promise<boolean> {
+  const operator = new IncidentOperator(site.world);
+  await operator.prepare();
+  const survivor = await waitForLeader(site);
+  for (const agent of site.runningServers) if (agent !== survivor) agent.crash(true);
+  const { outcome, output } = await operator.insist(survivor, { isForced: true });
+  if (outcome !== "done") site.fail("routine command", `kvorum recover: ${output}`);
+  await site.waitFor("the survivor leads", () => site.world.leader() === survivor);
+  await operator.rejoin(survivor);
+  return true;
+}

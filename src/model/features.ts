@@ -46,7 +46,31 @@ interface Feature {
 }
 
 const FEATURES = {
-  "stored maintenance": { since: 12 },
+  "stored maintenance": {
+    since: 12,
+    storedFields: {
+      // `REPLAY_RULES.storedMaintenance` keeps these from older servers.
+      "catalog.maintenance/node": "keep",
+      "catalog.maintenance/nodeId": "keep",
+      "catalog.maintenance/serviceId": "keep",
+      "catalog.maintenance/serviceName": "keep",
+      "catalog.maintenance/isActive": "keep",
+      "catalog.maintenance/reason": "keep",
+      "catalog.maintenance/requestedAt": "keep",
+      "catalog.maintenance/index": "keep",
+      "catalog.maintenance/isByAgent": "keep",
+      "catalog.maintenance/hasAgent": "keep",
+      "catalog.maintenance/absentSince": "keep",
+      "catalog.maintenance/isFromBackup": "keep",
+      "catalog.deregister/keepsMaintenance": "omit",
+      "catalog.deregister/requestedAt": "omit",
+    },
+    rpcFields: {
+      "Catalog.Deregister/keepsMaintenance": "keep",
+      "Catalog.Deregister/requestAgeMs": "keep",
+      "Health.State/includesAbsent": "keep",
+    },
+  },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export function hasFeature(logVersion: number, name: keyof typeof FEATURES): boolean {

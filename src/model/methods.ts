@@ -235,6 +235,9 @@ export const RPC_METHODS = {
    * restore the entry unless a client registers it with the agent again. The agent also sets
    * `isExpired` if it removed the service because a check stayed critical. Either
    * `nodeToken` or the token in `options` must allow the removal.
+   *
+   * Removing an instance or its maintenance check ends that maintenance, unless the agent sets
+   * `keepsMaintenance`, or a start is younger than the request's `requestAgeMs`.
    */
   "Catalog.Deregister": defineMethod(
     { ...URGENT_WRITE, answers: "changed", apiMetric: "catalog_deregister" },
@@ -244,6 +247,8 @@ export const RPC_METHODS = {
       checkId: stringSchema,
       byOwner: optional(booleanSchema),
       isExpired: optional(booleanSchema),
+      keepsMaintenance: optional(booleanSchema),
+      requestAgeMs: optional(finiteNumberSchema),
       nodeToken: optional(stringSchema),
     },
     returns<void>(),
@@ -304,9 +309,15 @@ export const RPC_METHODS = {
     returns<readonly Check[]>(),
   ),
   /** `state` is the value from the URL path; `any` matches all states. */
+  /** `includesAbsent` adds a check for each maintenance whose node or instance is absent. */
   "Health.State": defineMethod(
     CACHED_LIST,
-    { state: stringSchema, nodeMeta: pairs, near: stringSchema },
+    {
+      state: stringSchema,
+      nodeMeta: pairs,
+      near: stringSchema,
+      includesAbsent: optional(booleanSchema),
+    },
     returns<readonly Check[]>(),
   ),
   "Health.ServiceNodes": defineMethod(

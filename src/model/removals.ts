@@ -61,6 +61,8 @@ export function convertCutoffsToLeaderClock(
 export interface RemovedCatalogIds {
   readonly services: readonly string[];
   readonly checks: readonly string[];
+  /** Set if the written instance, or else the node, has a maintenance that the write lacked. */
+  readonly hasMaintenance?: boolean | undefined;
 }
 
 /**

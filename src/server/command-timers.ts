@@ -62,6 +62,8 @@ export class CommandTimers implements CommandObserver {
       case "catalog.register":
       case "catalog.sync":
         return this.#getTimer("register");
+      case "catalog.maintain":
+        return this.#getTimer(body.isActive ? "register" : "deregister");
       case "catalog.deregister":
       case "catalog.dismiss":
       case "catalog.remove":

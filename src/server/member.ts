@@ -20,8 +20,6 @@ export interface Member {
   readonly expect: number;
   /** True if the member runs with `-bootstrap`. */
   readonly bootstrap: boolean;
-  /** Set for an agent of Consul or of 0.8.0, which takes no maintenance over from the catalog. */
-  readonly isOutdated?: true;
   /** Set for Consul's own servers during a migration. */
   readonly isConsulServer?: true;
   /** Set while the member reports that its requests fail or are slow. */

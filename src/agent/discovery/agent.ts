@@ -16,10 +16,11 @@ import {
   type CheckDefinition,
   type CheckTiming,
   type CheckTransition,
-  isMaintenanceCheck,
+  isMaintenanceMode,
   type LocalCheck,
   type LocalService,
   type MaintenanceRequest,
+  parseMaintenanceCheckId,
   type ServiceDefinition,
 } from "../../model/index.ts";
 import { AntiEntropy, type SyncState } from "./anti-entropy.ts";
@@ -116,7 +117,7 @@ export class LocalAgent implements AsyncDisposable {
           (this.#registrar.isConfigured(target) && options.configFileToken?.()) ||
           (options.serviceToken?.() ?? ""),
         drop: (target) => this.#drop(target),
-        adoptMaintenance: (check) => this.#maintenance.adopt(check),
+        maintenance: this.#maintenance,
       }),
     );
     const deregister = (id: string): Promise<void> => this.#registrar.expireService(id);
@@ -292,8 +293,12 @@ export class LocalAgent implements AsyncDisposable {
    * registration.
    */
   verifyRemoval(target: RemovalTarget): void {
-    // The same report announces the start of a maintenance, which only a full sync finds.
-    if (isMaintenanceCheck(target.checkId)) this.#sync.serverUp();
+    // Any change of a maintenance is announced in this way, and only a full sync finds a start.
+    const maintained = parseMaintenanceCheckId(target.checkId);
+    if (maintained !== undefined) {
+      this.#maintenance.dropKeptCopy(maintained);
+      this.#sync.serverUp();
+    }
     this.#local.verifyRemoval(target);
   }
 
@@ -340,6 +345,9 @@ export class LocalAgent implements AsyncDisposable {
       service: serviceId,
       check: checkId,
     });
+    const check = this.#local.check(checkId);
+    if (check !== undefined && isMaintenanceMode(check))
+      return this.#maintenance.drop(check.serviceId);
     const gone =
       serviceId === ""
         ? this.#registrar.deregisterCheck(checkId)

@@ -8,8 +8,10 @@ import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { isQuotaError, KvorumError } from "../../lib/util/errors.ts";
 import {
   DEFAULT_READ_OPTIONS,
-  isMaintenanceRequest,
+  getMaintenanceCheckId,
+  isMaintenanceMode,
   type LocalCheck,
+  type MethodRequest,
   type ReadOptions,
   type RemovedCatalogIds,
   type RpcBackend,
@@ -31,6 +33,8 @@ import {
   SYNC_JITTER_PER_MEMBER_MS,
 } from "./limits.ts";
 import type { CheckEntry, LocalState, RemovalTarget, ServiceEntry } from "./local-state.ts";
+import type { MaintenanceManager } from "./maintenance.ts";
+import type { PersistedMaintenanceEnd } from "./registration-files.ts";
 import {
   buildDeregistrationCutoffs,
   EMPTY_REMOVED_CATALOG_IDS,
@@ -64,8 +68,10 @@ export interface AntiEntropyOptions {
    * catalog. Only one of `serviceId` and `checkId` is set.
    */
   readonly drop: (target: RemovalTarget) => Promise<void>;
-  /** Makes a maintenance that was started in the catalog the agent's own, and saves it. */
-  readonly adoptMaintenance: (check: LocalCheck) => Promise<void>;
+  readonly maintenance: Pick<
+    MaintenanceManager,
+    "knows" | "isKept" | "adopt" | "listEnds" | "confirmStart" | "confirmEnd"
+  >;
 }
 
 /**
@@ -325,12 +331,14 @@ export class AntiEntropy implements Disposable {
 
   #hasWork(): boolean {
     const { services, checks, goneServices, goneChecks } = this.#options.local.pending();
-    return services.length + checks.length + goneServices.length + goneChecks.length > 0;
+    const ends = this.#options.maintenance.listEnds();
+    return [services, checks, goneServices, goneChecks, ends].some(({ length }) => length > 0);
   }
 
   async #compare(): Promise<{ readonly isFailed: boolean }> {
-    const { backend, local } = this.#options;
+    const { backend, local, maintenance, platform } = this.#options;
     const node = this.#node;
+    const readAt = platform.clock.wall();
     // With `stale` consistency, any server that is not far behind the leader may respond. This
     // spreads the load of the agents' periodic full syncs.
     const consistency = this.#readFromLeader ? "default" : "stale";
@@ -340,13 +348,15 @@ export class AntiEntropy implements Disposable {
     const found = await backend.call("Catalog.NodeServices", request);
     const { value: checks } = await backend.call("Health.Node", request);
     this.#waiters.recordAnswer();
-    const requests = checks.filter(isMaintenanceRequest);
+    const unknownModes = checks.filter(
+      (check) => isMaintenanceMode(check) && !maintenance.knows(check.serviceId),
+    );
     // A stale read could bring back a maintenance that this agent has just ended.
-    if (requests.length > 0 && consistency === "stale") {
+    if (unknownModes.length > 0 && consistency === "stale") {
       this.#readFromLeader = true;
       return this.#compare();
     }
-    for (const check of requests) await this.#options.adoptMaintenance(check);
+    for (const check of unknownModes) maintenance.adopt(check, readAt);
     // Compare with the latest local node info, because the node metadata may have changed during
     // the queries.
     this.#nodeInSync = found.value !== undefined && isSameCatalogNode(found.value.node, this.#node);
@@ -384,9 +394,10 @@ export class AntiEntropy implements Disposable {
   }
 
   async #write(): Promise<void> {
-    const { local } = this.#options;
+    const { local, maintenance } = this.#options;
     const { services, checks, goneServices } = local.pending();
     const byService = groupBy(checks, ({ value }) => value.serviceId);
+    const nodeChecks = byService.get("") ?? [];
     const errors: unknown[] = [];
     const includesNode = !this.#nodeInSync;
     const writeEach = <T>(items: readonly T[], write: (item: T) => Promise<void>) =>
@@ -398,11 +409,24 @@ export class AntiEntropy implements Disposable {
         }
       });
     await writeEach(goneServices, ([id, token]) => this.#removeService(id, token));
+    // The node's checks decide the health of every instance, so no instance may appear before them.
+    // A refusal would not go away by waiting, and must not hold back all services.
+    const earlierErrors = errors.length;
+    await writeEach(nodeChecks, (entry) => this.#writeCheck(entry));
+    const outage = errors
+      .slice(earlierErrors)
+      .find((error) => !isDenial(error) && !isQuotaError(error));
+    if (outage !== undefined) throw outage;
     await writeEach(services, (entry) =>
       this.#writeService(entry, byService.get(entry.value.id) ?? []),
     );
     // Re-read the pending checks, because some were written together with their service.
-    await writeEach(local.pending().checks, (entry) => this.#writeCheck(entry));
+    const otherChecks = local.pending().checks.filter((entry) => !nodeChecks.includes(entry));
+    await writeEach(otherChecks, (entry) => this.#writeCheck(entry));
+    // An instance whose removal has failed must not return to service meanwhile.
+    const unwritten = new Set(local.pending().goneServices.map(([id]) => id));
+    const ends = maintenance.listEnds().filter(({ serviceId }) => !unwritten.has(serviceId));
+    await writeEach(ends, (end) => this.#endMaintenance(end));
     await writeEach(local.pending().goneChecks, ([id, token]) => this.#removeCheck(id, token));
     if (!this.#nodeInSync && errors.every(isDenial))
       await this.#register({ service: undefined, checks: [], token: "" });
@@ -490,10 +514,15 @@ export class AntiEntropy implements Disposable {
   }
 
   async #handleCheckResult(entry: CheckEntry, removed: RemovedCatalogIds): Promise<void> {
-    const { local, drop } = this.#options;
+    const { local, drop, maintenance } = this.#options;
     const id = entry.value.checkId;
-    if (!removed.checks.includes(id)) local.checkWritten(entry);
-    else if (local.checkEntry(id) === entry) await drop({ serviceId: "", checkId: id });
+    if (removed.checks.includes(id)) {
+      if (local.checkEntry(id) === entry) await drop({ serviceId: "", checkId: id });
+      return;
+    }
+    if (isMaintenanceMode(entry.value) && local.check(id) === entry.value)
+      maintenance.confirmStart(entry);
+    local.checkWritten(entry);
   }
 
   async #register({ service, checks, token }: WriteBatch): Promise<RemovedCatalogIds> {
@@ -521,13 +550,18 @@ export class AntiEntropy implements Disposable {
     );
     this.#waiters.recordAnswer();
     if (node === this.#node) this.#nodeInSync = true;
+    if (removed?.hasMaintenance && !this.#options.maintenance.knows(service?.value.id ?? ""))
+      this.serverUp();
     return removed ?? EMPTY_REMOVED_CATALOG_IDS;
   }
 
   async #removeService(id: string, token: string): Promise<void> {
-    const { local, logger } = this.#options;
+    const { local, logger, maintenance } = this.#options;
     if (id === "") return;
-    await this.#deregister({ serviceId: id, checkId: "" }, token);
+    // After a rebuild, the program has yet to register the instance again.
+    const keepsMaintenance = local.isStray(id) || maintenance.isKept(id);
+    const target = { serviceId: id, checkId: "", ...(keepsMaintenance && { keepsMaintenance }) };
+    await this.#deregister(target, token);
     local.serviceRemoved(id);
     logger.info("Deregistered service", { service: id });
   }
@@ -539,7 +573,17 @@ export class AntiEntropy implements Disposable {
     logger.info("Deregistered check", { check: id });
   }
 
-  async #deregister(target: RemovalTarget, token: string): Promise<void> {
+  async #endMaintenance(end: PersistedMaintenanceEnd): Promise<void> {
+    const { maintenance, platform } = this.#options;
+    const checkId = getMaintenanceCheckId(end.serviceId);
+    const requestAgeMs = Math.max(0, platform.clock.wall() - end.at);
+    await this.#deregister({ serviceId: "", checkId, requestAgeMs }, end.token);
+    maintenance.confirmEnd(end);
+    // A start may have overtaken a delayed end, and its announcement may have been lost too.
+    if (requestAgeMs > NO_SERVER_RETRY_DELAY_MS) this.serverUp();
+  }
+
+  async #deregister(target: Deregistration, token: string): Promise<void> {
     const { backend, local, nodeToken } = this.#options;
     await backend.call("Catalog.Deregister", {
       node: this.#node.node,
@@ -563,6 +607,11 @@ function describeDeniedService({ value }: ServiceEntry, error: KvorumError): Kvo
 function isDenial(error: unknown): error is KvorumError {
   return error instanceof KvorumError && error.code === "permission-denied";
 }
+
+type Deregistration = Pick<
+  MethodRequest<"Catalog.Deregister">,
+  "serviceId" | "checkId" | "keepsMaintenance" | "requestAgeMs"
+>;
 
 interface WriteBatch {
   readonly service: ServiceEntry | undefined;

@@ -2,6 +2,7 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   type CatalogNode,
   isMaintenanceCheck,
+  isMaintenanceMode,
   type LocalCheck,
   type LocalService,
 } from "../../model/index.ts";
@@ -62,7 +63,9 @@ function compareService(local: LocalState, theirs: LocalService): void {
 function compareCheck(local: LocalState, theirs: LocalCheck): void {
   const own = local.check(theirs.checkId);
   if (own === undefined) {
-    if (theirs.checkId !== SERF_CHECK_ID) local.markCheckOutOfSync(theirs.checkId);
+    // Only a request ends a maintenance.
+    if (theirs.checkId !== SERF_CHECK_ID && !isMaintenanceMode(theirs))
+      local.markCheckOutOfSync(theirs.checkId);
     return;
   }
   // With tag override enabled, the tags in the catalog may have been set externally, so a

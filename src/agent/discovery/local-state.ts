@@ -78,6 +78,7 @@ export class LocalState {
   /** Entries that were removed locally but may still be in the catalog. */
   readonly #removedServices = new Map<string, string>();
   readonly #expiredServices = new Set<string>();
+  readonly #strayServices = new Set<string>();
   readonly #removedChecks = new Map<
     string,
     { readonly token: string; readonly serviceId: string }
@@ -137,6 +138,7 @@ export class LocalState {
     this.#services.set(service.id, this.#createEntry(service, token, removalCutoff));
     this.#removedServices.delete(service.id);
     this.#expiredServices.delete(service.id);
+    this.#strayServices.delete(service.id);
     this.#dirtyServices.add(service.id);
     if (!isUnchanged) this.#notify(this.#serviceWatchers, service.id);
     this.#listeners.emit();
@@ -153,11 +155,15 @@ export class LocalState {
     this.#listeners.emit();
   }
 
-  /** Adds or replaces a check, under the same rules as `setService`. */
-  setCheck(check: LocalCheck, token: string, removalCutoff?: number): void {
+  /**
+   * Adds or replaces a check, under the same rules as `setService`. If the servers have accepted it
+   * before, `wasAccepted` lets any removal apply.
+   */
+  setCheck(check: LocalCheck, token: string, removalCutoff?: number, wasAccepted = false): void {
     const old = this.#checks.get(check.checkId);
     const value = this.discardOutput ? { ...check, output: "" } : check;
-    const entry = this.#createEntry(value, token, removalCutoff);
+    const created = this.#createEntry(value, token, removalCutoff);
+    const entry = wasAccepted ? { ...created, removalCutoff: 0 } : created;
     if (old === undefined) this.#awaitingResult?.add(check.checkId);
     if (old !== undefined && old.token === token && deepEqual(old.value, value)) {
       this.#checks.set(check.checkId, { ...old, ...entry });
@@ -196,6 +202,11 @@ export class LocalState {
     this.#expiredServices.add(serviceId);
   }
 
+  /** Reports whether a service is being removed only because this agent does not know it. */
+  isStray(serviceId: string): boolean {
+    return this.#strayServices.has(serviceId);
+  }
+
   isExpired(serviceId: string): boolean {
     return this.#expiredServices.has(serviceId);
   }
@@ -213,15 +224,9 @@ export class LocalState {
     this.#listeners.emit();
   }
 
-  /** Schedules the removal of a check that only the catalog may have. */
-  removeCatalogCheck(id: string): void {
-    if (this.#removedChecks.has(id)) return;
-    this.markCheckOutOfSync(id);
+  /** Starts a sync for a change that is kept elsewhere. */
+  requestSync(): void {
     this.#listeners.emit();
-  }
-
-  isCheckRemoved(id: string): boolean {
-    return this.#removedChecks.has(id);
   }
 
   /** Reports whether a check has no result yet, and may still inherit the catalog's status. */
@@ -346,6 +351,7 @@ export class LocalState {
   serviceRemoved(id: string): void {
     this.#removedServices.delete(id);
     this.#expiredServices.delete(id);
+    this.#strayServices.delete(id);
     for (const [checkId, { serviceId }] of this.#removedChecks)
       if (serviceId === id) this.#removedChecks.delete(checkId);
   }
@@ -360,6 +366,7 @@ export class LocalState {
   markServiceOutOfSync(id: string): void {
     const entry = this.#services.get(id);
     if (entry === undefined) {
+      if (!this.#removedServices.has(id)) this.#strayServices.add(id);
       this.#removedServices.set(id, "");
     } else {
       this.#services.set(id, { ...entry, inSync: false });

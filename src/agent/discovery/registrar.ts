@@ -7,6 +7,7 @@ import {
   type CheckDefinition,
   getSidecarServiceId,
   isMaintenanceCheck,
+  isMaintenanceMode,
   type LocalCheck,
   type LocalService,
   resolveCheckIds,
@@ -303,9 +304,13 @@ export class ServiceRegistrar {
       if (owners) this.#updateOwners(id, (restored) => restored.restore(owners, checks));
       for (const [index, check] of checks.entries()) add(check, checksAt[index] ?? at);
     }
-    for (const stored of await registrationFiles.checks()) {
-      if (stored.kind === "maintenance") await this.#options.maintenance.restore(stored);
-      else if (
+    const storedChecks = await registrationFiles.checks();
+    await this.#options.maintenance.restore(
+      storedChecks.filter((stored) => stored.kind === "maintenance"),
+    );
+    for (const stored of storedChecks) {
+      if (stored.kind === "maintenance") continue;
+      if (
         this.#checks.get(stored.definition.id)?.source === "config" ||
         this.#isOrphan(stored.definition)
       )
@@ -542,7 +547,9 @@ export class ServiceRegistrar {
   }
 
   async #removeCheck(id: string): Promise<void> {
-    const { local, runs, registrationFiles } = this.#options;
+    const { local, runs, registrationFiles, maintenance } = this.#options;
+    const check = local.check(id);
+    if (check !== undefined && isMaintenanceMode(check)) return maintenance.end(check.serviceId);
     runs.stop(id);
     local.removeCheck(id);
     this.#checks.delete(id);

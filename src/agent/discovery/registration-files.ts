@@ -50,8 +50,20 @@ export type PersistedCheck =
       readonly keptFor?: string | undefined;
       readonly reason: string;
       readonly token: string;
+      /** When the latest start was requested, in Unix milliseconds. */
       readonly at: number;
+      /** Set once the servers have stored that start. */
+      readonly isStored?: boolean | undefined;
     };
+
+/** A request to end a maintenance that no server has acknowledged. */
+export interface PersistedMaintenanceEnd {
+  /** Empty for the node. */
+  readonly serviceId: string;
+  readonly token: string;
+  /** Unix time in milliseconds. */
+  readonly at: number;
+}
 
 /** The last update of a TTL check. */
 export interface PersistedTtlCheckState {
@@ -64,7 +76,7 @@ export interface PersistedTtlCheckState {
 
 /**
  * Persists runtime registrations in the data directory: `services/` (each with its checks),
- * `checks/` and `checks/state/`. Does nothing without a data directory.
+ * `checks/`, `checks/state/` and `checks/ended/`. Does nothing without a data directory.
  */
 export class RegistrationFileStore {
   readonly #dataDir: string;
@@ -121,6 +133,7 @@ export class RegistrationFileStore {
         Reason: check.reason,
         Token: check.token,
         KeptFor: check.keptFor,
+        Stored: check.isStored,
       },
       Registered: check.at,
     });
@@ -129,6 +142,22 @@ export class RegistrationFileStore {
   async deleteCheck(id: string): Promise<void> {
     await this.#delete("checks", id);
     await this.#delete("checks/state", id);
+  }
+
+  saveMaintenanceEnd({ serviceId, token, at }: PersistedMaintenanceEnd): Promise<void> {
+    return this.#save("checks/ended", serviceId, { ServiceID: serviceId, Token: token, Ended: at });
+  }
+
+  deleteMaintenanceEnd(serviceId: string): Promise<void> {
+    return this.#delete("checks/ended", serviceId);
+  }
+
+  maintenanceEnds(): Promise<readonly PersistedMaintenanceEnd[]> {
+    return this.#load("checks/ended", ({ ServiceID, Token, Ended }) => ({
+      serviceId: asString(ServiceID),
+      token: asString(Token),
+      at: toTimestamp(Ended),
+    }));
   }
 
   saveReport(report: PersistedTtlCheckState): Promise<void> {
@@ -164,7 +193,7 @@ export class RegistrationFileStore {
       const at = toTimestamp(stored["Registered"]);
       if (!isJsonObject(maintenance))
         return { kind: "check", definition: decodeCheckDefinition(stored["Check"] ?? null), at };
-      const { ServiceID, Reason, Token, KeptFor } = maintenance;
+      const { ServiceID, Reason, Token, KeptFor, Stored } = maintenance;
       return {
         kind: "maintenance",
         serviceId: asString(ServiceID),
@@ -172,6 +201,8 @@ export class RegistrationFileStore {
         reason: asString(Reason),
         token: asString(Token),
         at,
+        // The previous release saved a maintenance from the catalog with the time 0.
+        ...((Stored === true || at === 0) && { isStored: true }),
       };
     });
   }

@@ -2,7 +2,7 @@
 import type { Client } from "../../api/client/index.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { asJsonObjects } from "../../lib/util/json.ts";
-import { isMaintenanceCheck, MAINTENANCE_REQUEST_OUTPUT } from "../../model/index.ts";
+import { isMaintenanceCheck } from "../../model/index.ts";
 import { type CommandContext, failAs, failCommand, printResult } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import { explainEmptyList } from "../hidden-by-acls.ts";
@@ -38,19 +38,25 @@ export async function listCatalogMaintenance(
   client: Client,
   { flags, terminal }: CommandContext,
 ): Promise<number> {
-  const node = encodeURIComponent(flags.string("node"));
-  const path = node === "" ? "/v1/health/state/critical" : `/v1/health/node/${node}`;
-  const checks = asJsonObjects(await client.json("GET", path));
+  const node = flags.string("node");
+  const filter = `CheckID matches "^_(node|service)_maintenance"`;
+  const query = { remembered: true, filter };
+  const checks = asJsonObjects(await client.json("GET", "/v1/health/state/critical", { query }));
+  const found = checks.filter(
+    ({ CheckID, Node }) =>
+      isMaintenanceCheck(String(CheckID)) &&
+      (node === "" || String(Node).toLowerCase() === node.toLowerCase()),
+  );
   // A misspelled name must not look like a node without maintenance.
-  if (node !== "" && checks.length === 0 && !(await client.json("GET", `/v1/catalog/node/${node}`)))
+  const nodePath = `/v1/catalog/node/${encodeURIComponent(node)}`;
+  if (node !== "" && found.length === 0 && !(await client.json("GET", nodePath)))
     return failCommand(
       terminal,
-      `The catalog has no node ${quoteGoString(flags.string("node"))} that this token may read`,
+      `The catalog has no node ${quoteGoString(node)} that this token may read`,
     );
-  const found = checks.filter(({ CheckID }) => isMaintenanceCheck(String(CheckID)));
   if (found.length === 0) await explainEmptyList(client, terminal);
   const rows = found.map(({ Node, ServiceID, Notes, Output }) => {
-    const note = Output === MAINTENANCE_REQUEST_OUTPUT ? " (its agent has not confirmed it)" : "";
+    const note = Output ? ` (${Output})` : "";
     return [`${Node}`, `${ServiceID || "(whole node)"}`, `${Notes}${note}`].map(escapeToSingleLine);
   });
   const lines =

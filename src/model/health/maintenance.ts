@@ -1,25 +1,60 @@
-// Maintenance is one critical check. A node's agent owns it, wherever it was started.
+// Maintenance is a stored decision, which the catalog shows as one critical check.
 import type { LocalCheck, LocalService } from "../agent.ts";
-import {
-  isMaintenanceCheck,
-  NODE_MAINTENANCE_ID,
-  SERVICE_MAINTENANCE_PREFIX,
-} from "../registration-ids.ts";
+import { NODE_MAINTENANCE_ID, SERVICE_MAINTENANCE_PREFIX } from "../registration-ids.ts";
 
 export const MAX_MAINTENANCE_REASON_LENGTH = 1_024;
 
 /**
- * The output of a maintenance check that was started in the catalog, until the node's agent rewrites
- * it. The agent keeps such a check, whereas it deletes all others that it does not know.
+ * The output of a maintenance check that the node's agent has not written itself. Only an agent of
+ * the previous release reads it: that one deletes any other check that it does not know.
  */
 export const MAINTENANCE_REQUEST_OUTPUT = "In effect. The node's agent has not confirmed it yet.";
 
-export function isMaintenanceRequest({ checkId, output }: LocalCheck): boolean {
-  return output === MAINTENANCE_REQUEST_OUTPUT && isMaintenanceCheck(checkId);
+/** The latest decision about the maintenance of a node or an instance. It outlasts their rows. */
+export interface MaintenanceDecision {
+  readonly node: string;
+  /** The ID that the node last had, by which the decision follows a rename. It may be empty. */
+  readonly nodeId: string;
+  /** Empty for the whole node. */
+  readonly serviceId: string;
+  /** Empty for the whole node, and if the instance was absent at the start. */
+  readonly serviceName: string;
+  /** An ended decision is kept, so that it overrides an agent that has missed the end. */
+  readonly isActive: boolean;
+  readonly reason: string;
+  /** When the operator made the request, in Unix milliseconds by the leader's clock. */
+  readonly requestedAt: number;
+  readonly index: number;
+  /** Set if that request came through the node's own agent, which sends its requests in order. */
+  readonly isByAgent?: boolean | undefined;
+  /** False for an external node. */
+  readonly hasAgent: boolean;
+  /** Set while it is active and the catalog lacks its node or instance. Unix milliseconds. */
+  readonly absentSince?: number | undefined;
+  /** Set if only a restored backup has said so. The next restore replaces such a decision. */
+  readonly isFromBackup?: boolean | undefined;
 }
 
-export function getServiceMaintenanceId(serviceId: string): string {
-  return `${SERVICE_MAINTENANCE_PREFIX}${serviceId}`;
+/** Tells the check of a maintenance from an ordinary check that has taken such an ID. */
+export function isMaintenanceMode(
+  check: Pick<LocalCheck, "checkId" | "serviceId" | "type" | "status">,
+): boolean {
+  const { checkId, serviceId, type, status } = check;
+  return (
+    type === "maintenance" && status === "critical" && checkId === getMaintenanceCheckId(serviceId)
+  );
+}
+
+/** Returns the ID of the maintenance check of an instance, or of the node if the ID is empty. */
+export function getMaintenanceCheckId(serviceId: string): string {
+  return serviceId === "" ? NODE_MAINTENANCE_ID : `${SERVICE_MAINTENANCE_PREFIX}${serviceId}`;
+}
+
+/** The inverse of `getMaintenanceCheckId`. Returns `undefined` for the ID of another check. */
+export function parseMaintenanceCheckId(checkId: string): string | undefined {
+  if (checkId === NODE_MAINTENANCE_ID) return "";
+  const isOfInstance = checkId.startsWith(SERVICE_MAINTENANCE_PREFIX);
+  return (isOfInstance && checkId.slice(SERVICE_MAINTENANCE_PREFIX.length)) || undefined;
 }
 
 /**
@@ -34,7 +69,7 @@ export function buildMaintenanceCheck(
   const what = service === undefined ? "node" : "service";
   return {
     node,
-    checkId: service === undefined ? NODE_MAINTENANCE_ID : getServiceMaintenanceId(service.id),
+    checkId: getMaintenanceCheckId(service?.id ?? ""),
     name: service === undefined ? "Node Maintenance Mode" : "Service Maintenance Mode",
     status: "critical",
     notes:

@@ -1,4 +1,9 @@
-import type { CatalogNode, CatalogRegistration } from "../../model/index.ts";
+import {
+  type CatalogNode,
+  type CatalogRegistration,
+  parseMaintenanceCheckId,
+} from "../../model/index.ts";
+import { findMaintenance } from "../state/index.ts";
 import { type AuthorizationContext, requirePermission } from "./authorization.ts";
 import { mayWriteNode, mayWriteService } from "./catalog-names.ts";
 
@@ -73,9 +78,12 @@ export function authorizeDeregistration(
   const { state } = requester;
   if (mayWriteNode(requester, node)) return;
   const check = checkId === "" ? undefined : state.health.findCheck(node, checkId);
-  const owner = serviceId === "" ? (check?.serviceId ?? "") : serviceId;
-  const service = state.catalog.findInstance(node, owner);
-  requirePermission(service !== undefined && mayWriteService(requester, service.service));
+  const owner = serviceId || (check?.serviceId ?? parseMaintenanceCheckId(checkId) ?? "");
+  // The maintenance of an absent instance still belongs to its service.
+  const service =
+    state.catalog.findInstance(node, owner)?.service ??
+    findMaintenance(state.tables, { node, serviceId: owner })?.serviceName;
+  requirePermission(service !== undefined && service !== "" && mayWriteService(requester, service));
 }
 
 function hasNodeChanged(existing: CatalogNode, requested: CatalogRegistration["node"]): boolean {

@@ -4,6 +4,7 @@ import {
   type CatalogRegistration,
   type Check,
   convertCutoffsToLeaderClock,
+  isMaintenanceMode,
   type MethodRequest,
   type MethodResponse,
   NEUTRAL_WRITE,
@@ -14,7 +15,7 @@ import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { MAX_SHORT_OUTPUT_LENGTH } from "../quota/limits.ts";
-import { findCheck } from "../state/index.ts";
+import { findCheck, findMaintenance } from "../state/index.ts";
 import { normalizeRegistration } from "./registration.ts";
 import { labelRegistration } from "./write-labels.ts";
 
@@ -63,7 +64,18 @@ export async function registerInCatalog(
   if (isAgent && normalized.service === undefined && normalized.checks.length === 0)
     context.members.reportSync(normalized.node.node);
   context.metrics.catalogRegister.observe(clock.now() - startedAt);
-  return written;
+  if (!isAgent || !hasUnsentMaintenance(context, normalized)) return written;
+  return { services: [], checks: [], ...written, hasMaintenance: true };
+}
+
+/** Reports whether the store has given an agent's instance a maintenance that the agent lacks. */
+function hasUnsentMaintenance(
+  { state }: ServerContext,
+  { node, service, checks }: CatalogRegistration,
+): boolean {
+  const target = { node: node.node, serviceId: service?.id ?? "" };
+  const isActive = findMaintenance(state.tables, target)?.isActive === true;
+  return isActive && !checks.some(isMaintenanceMode);
 }
 
 /** Writes only the status changes and the maintenance checks of a refused registration. */
@@ -106,17 +118,22 @@ function shortenOutput(check: Pick<Check, "output">): string {
 export async function deregisterFromCatalog(
   context: ServerContext,
   origin: WriteOrigin,
-  { node, serviceId, checkId, byOwner, isExpired }: MethodRequest<"Catalog.Deregister">,
+  request: MethodRequest<"Catalog.Deregister">,
 ): Promise<void> {
+  const { node, serviceId, checkId, byOwner, isExpired, keepsMaintenance, requestAgeMs } = request;
   if (node === "") throw new KvorumError("internal", "Must provide node");
   const { clock } = context.platform;
   const startedAt = clock.now();
   const target = { node, serviceId, checkId };
   const expiry = isExpired === true && serviceId !== "" && ({ cause: "expired" } as const);
   const wholeNode = serviceId === "" && checkId === "";
+  const maintenance = {
+    ...(keepsMaintenance === true && { keepsMaintenance }),
+    ...(requestAgeMs !== undefined && { requestedAt: Math.round(clock.wall() - requestAgeMs) }),
+  };
   unwrapWriteOutcome(
     await (byOwner === true || wholeNode
-      ? propose(context, "catalog.deregister", { ...target, ...expiry }, origin)
+      ? propose(context, "catalog.deregister", { ...target, ...expiry, ...maintenance }, origin)
       : propose(context, "catalog.remove", { ...target, at: clock.wall() }, origin)),
   );
   context.metrics.catalogDeregister.observe(clock.now() - startedAt);

@@ -3,68 +3,114 @@ import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import {
   buildMaintenanceCheck,
-  type CatalogNode,
+  createUpgradeRequiredError,
   encodeRemovalEvent,
+  getMaintenanceCheckId,
+  hasFeature,
   labelUpkeep,
   MAINTENANCE_REQUEST_OUTPUT,
   MAX_MAINTENANCE_REASON_LENGTH,
   type MethodRequest,
   REMOVED_EVENT,
   SERF_CHECK_ID,
+  type WriteLabel,
   type WriteOrigin,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
+import { type CommandBodies, findMaintenance, listNodeMaintenance } from "../state/index.ts";
+
+type MaintainRequest = MethodRequest<"Catalog.Maintain">;
+type Target = Omit<CommandBodies["catalog.maintain"], "isActive" | "reason">;
 
 /**
- * Starts or ends the maintenance of a node or an instance in the catalog, and tells its agent. The
- * agent takes a start over at its next full sync, and learns of an end as of any removal. Returns
- * false if there was nothing to change. Throws an error with code `not-found`.
+ * Starts or ends the maintenance of a node or an instance, and tells its agent. Returns false if it
+ * was in that state already. Throws an error with code `not-found`.
  */
 export async function setMaintenance(
   context: ServerContext,
   origin: WriteOrigin,
-  { node: nodeName, serviceId, enable, reason }: MethodRequest<"Catalog.Maintain">,
+  request: MaintainRequest,
 ): Promise<boolean> {
-  const { state, raft, platform } = context;
+  const { enable, reason } = request;
   if (reason.length > MAX_MAINTENANCE_REASON_LENGTH)
     throw new BadRequestError(`The reason has over ${MAX_MAINTENANCE_REASON_LENGTH} characters`);
-  await raft.readBarrier();
-  const node = state.catalog.findNode(nodeName);
-  if (node === undefined)
-    throw new KvorumError("not-found", `The catalog has no node ${quoteGoString(nodeName)}`);
-  const instance = serviceId === "" ? undefined : state.catalog.findInstance(node.node, serviceId);
-  if (serviceId !== "" && instance === undefined)
-    throw new KvorumError(
-      "not-found",
-      `The node ${quoteGoString(node.node)} has no instance with the ID ${quoteGoString(serviceId)}`,
-    );
-  const check = buildMaintenanceCheck(node.node, reason, instance);
-  if (enable === (state.health.findCheck(node.node, check.checkId) !== undefined)) return false;
-  const hasAgent = state.health.findCheck(node.node, SERF_CHECK_ID) !== undefined;
+  await context.raft.readBarrier();
+  await context.logVersions.waitForMinimum();
+  const target = findTarget(context, request);
+  const body = { ...target, isActive: enable, reason };
+  const label = labelUpkeep("edits", target.node, "maintenance");
+  const hasChanged = hasFeature(context.logVersions.common, "stored maintenance")
+    ? unwrapWriteOutcome(await propose(context, "catalog.maintain", body, origin, label))
+    : await writeCheckOnly(context, origin, body, label);
+  if (target.hasAgent) announce(context, target.node, getMaintenanceCheckId(target.serviceId));
+  return hasChanged;
+}
+
+/**
+ * Identifies the node and the instance. A node that has left is still known, as a member or by an
+ * earlier decision, but its instances are not. Any other name is probably misspelled.
+ */
+function findTarget({ state, members }: ServerContext, request: MaintainRequest): Target {
+  const { serviceId } = request;
+  const present = state.catalog.findNode(request.node);
+  const decided = findMaintenance(state.tables, request);
+  if (present !== undefined) {
+    const { node, id: nodeId } = present;
+    const serviceName = state.catalog.findInstance(node, serviceId)?.service;
+    if (serviceId !== "" && serviceName === undefined && decided === undefined)
+      throw new KvorumError(
+        "not-found",
+        `The node ${quoteGoString(node)} has no instance with the ID ${quoteGoString(serviceId)}`,
+      );
+    const hasAgent =
+      decided?.hasAgent === true || state.health.findCheck(node, SERF_CHECK_ID) !== undefined;
+    return {
+      node,
+      nodeId,
+      serviceId,
+      serviceName: serviceName ?? decided?.serviceName ?? "",
+      hasAgent,
+    };
+  }
+  const wanted = request.node.toLowerCase();
+  const member = members.members().find(({ name }) => name.toLowerCase() === wanted);
+  const known = member
+    ? { node: member.name, nodeId: member.id, hasAgent: true }
+    : (decided ?? listNodeMaintenance(state.tables, request.node)[0]);
+  if (known === undefined)
+    throw new KvorumError("not-found", `The catalog has no node ${quoteGoString(request.node)}`);
+  const { node, nodeId, hasAgent } = known;
+  return { node, nodeId, serviceId, serviceName: decided?.serviceName ?? "", hasAgent };
+}
+
+/** Until an upgrade is finalized, a maintenance is only a check, which its agent takes over. */
+async function writeCheckOnly(
+  context: ServerContext,
+  origin: WriteOrigin,
+  { node: name, serviceId, isActive, reason, hasAgent }: CommandBodies["catalog.maintain"],
+  label: WriteLabel,
+): Promise<boolean> {
+  const { state, platform } = context;
+  const node = state.catalog.findNode(name);
+  if (node === undefined) throw createUpgradeRequiredError("maintenance for a node that has left");
+  const check = buildMaintenanceCheck(name, reason, state.catalog.findInstance(name, serviceId));
+  if (isActive === (state.health.findCheck(name, check.checkId) !== undefined)) return false;
   const labeled = origin.withNote({ response: true });
-  if (enable) {
-    rejectOutdatedAgent(context, node);
+  if (isActive) {
     const checks = [{ ...check, output: hasAgent ? MAINTENANCE_REQUEST_OUTPUT : "" }];
     const { createIndex: _created, modifyIndex: _modified, ...stored } = node;
     const registration = { node: stored, skipNodeUpdate: true, service: undefined, checks };
-    const label = labelUpkeep("edits", node.node, "maintenance");
     unwrapWriteOutcome(await propose(context, "catalog.register", registration, labeled, label));
   } else {
-    const target = { node: node.node, serviceId: "", checkId: check.checkId };
-    const removal = { ...target, at: platform.clock.wall() };
+    const removal = {
+      node: name,
+      serviceId: "",
+      checkId: check.checkId,
+      at: platform.clock.wall(),
+    };
     unwrapWriteOutcome(await propose(context, "catalog.remove", removal, labeled));
   }
-  if (hasAgent) announce(context, node.node, check.checkId);
   return true;
-}
-
-/** An agent of 0.8.0 would delete a maintenance check that it has not made, within minutes. */
-function rejectOutdatedAgent({ members }: ServerContext, { node }: CatalogNode): void {
-  if (!members.members().some(({ name, isOutdated }) => isOutdated && name === node)) return;
-  throw new KvorumError(
-    "conflict",
-    `The agent of ${quoteGoString(node)} is too old to keep this maintenance. Upgrade it, or run kvorum maint -enable on its machine`,
-  );
 }
 
 function announce({ pools, logger }: ServerContext, node: string, checkId: string): void {

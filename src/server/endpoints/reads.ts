@@ -74,8 +74,13 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: ReadHandler<M> } =
   "Health.Node": (state, { node }, watch, scan) => state.health.node(node, watch, scan),
   "Health.Checks": (state, { service, nodeMeta, near }, watch, scan) =>
     sortIfNear(state, near, scan, state.health.checks(service, nodeMeta, watch, scan)),
-  "Health.State": (state, { state: wanted, nodeMeta, near }, watch, scan) =>
-    sortIfNear(state, near, scan, state.health.state(wanted, nodeMeta, watch, scan)),
+  "Health.State": (state, { state: wanted, nodeMeta, near, includesAbsent }, watch, scan) =>
+    sortIfNear(
+      state,
+      near,
+      scan,
+      state.health.state(wanted, nodeMeta, watch, scan, includesAbsent),
+    ),
   "Health.ServiceNodes": (state, request, watch, scan) =>
     sortIfNear(state, request.near, scan, state.health.serviceNodes(request, watch, scan)),
   "Health.Instances": (state, { nodeMeta }, watch, scan) =>

@@ -78,8 +78,6 @@ export function encodeCommand<T extends CommandType>(
 ): Uint8Array {
   const { number, pack, since, unchecked = false }: CommandEncoding = ENCODINGS[command.type];
   if (since > version) throw createUpgradeRequiredError(`"${command.type}"`);
-  if (stamp?.message !== undefined && version < REPLAY_RULES.attribution)
-    throw createUpgradeRequiredError("a message");
   const fields =
     version < LOG_VERSION
       ? downgradeCommandBody(command.type, command.body, version)

@@ -10,6 +10,7 @@ import { COORDINATE_COMMANDS } from "./tables/coordinates.ts";
 import { KV_COMMANDS } from "./tables/kv.ts";
 import { KV_EXPIRY_COMMANDS } from "./tables/kv-expiry.ts";
 import { KV_TOMBSTONE_COMMANDS } from "./tables/kv-tombstones.ts";
+import { MAINTENANCE_COMMANDS } from "./tables/maintenance.ts";
 import { QUERY_COMMANDS } from "./tables/queries.ts";
 import { CATALOG_COMMANDS } from "./tables/register.ts";
 import { SESSION_COMMANDS } from "./tables/sessions.ts";
@@ -22,6 +23,7 @@ export const STATE_MACHINE_COMMANDS = {
   ...KV_TOMBSTONE_COMMANDS,
   ...SESSION_COMMANDS,
   ...CATALOG_COMMANDS,
+  ...MAINTENANCE_COMMANDS,
   ...TXN_COMMANDS,
   ...AUTOPILOT_COMMANDS,
   ...QUERY_COMMANDS,

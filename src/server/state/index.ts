@@ -48,6 +48,7 @@ export { getSessionCheckIds } from "./tables/definitions.ts";
 export { listDueTimers, readExpiryClock } from "./tables/kv-expiry.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";
 export { decodeKvRecord } from "./tables/kv-record.ts";
+export { findMaintenance, listNodeMaintenance } from "./tables/maintenance-rows.ts";
 export { findNode } from "./tables/nodes.ts";
 export { findService } from "./tables/services.ts";
 export { validateUuidFormat } from "./tables/session-id.ts";

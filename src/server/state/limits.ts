@@ -28,6 +28,11 @@ export const RESTORE_ROWS_PER_TICK = 500;
  */
 export const MAX_CATALOG_TOMBSTONES = 16_384;
 export const CATALOG_TOMBSTONE_LOW_WATERMARK: number = 0.75 * MAX_CATALOG_TOMBSTONES;
+/**
+ * Maximum number of ended maintenances that are remembered, so that an agent that was away cannot
+ * bring its copy back. The oldest is forgotten first.
+ */
+export const MAX_ENDED_MAINTENANCES = 16_384;
 /** Maximum characters of check output in a status change event. */
 export const MAX_EVENT_OUTPUT_LENGTH = 300;
 /**

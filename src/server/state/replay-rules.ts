@@ -50,4 +50,6 @@ export const REPLAY_RULES = {
   connectIndexRemoval: 11,
   /** A stamp can have a message, and durable history records the names of its writers. */
   attribution: 11,
+  /** Maintenance has its own table, from which the checks follow. */
+  storedMaintenance: 12,
 } as const;

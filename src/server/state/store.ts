@@ -58,6 +58,7 @@ import { CatalogDumpReader } from "./tables/dump-reader.ts";
 import { HealthReader } from "./tables/health-reader.ts";
 import { recordInstanceChanges } from "./tables/instance-changes.ts";
 import { KvReader } from "./tables/kv-reader.ts";
+import { listUnrecordedMaintenance } from "./tables/maintenance-rows.ts";
 import { NotificationReader } from "./tables/notification-reader.ts";
 import { QueryReader } from "./tables/queries.ts";
 import { DELAY_OF_ALL_LOCKS, listLocksLostInRestore, SessionReader } from "./tables/sessions.ts";
@@ -506,6 +507,10 @@ export class StateStore implements TableReadContext {
 
   #raiseVersion(version: number): CommandResults["version.raise"] {
     assert(version <= LOG_VERSION, `the cluster uses log version ${version}; upgrade this server`);
+    const { storedMaintenance } = REPLAY_RULES;
+    if (this.#recordedVersion < storedMaintenance && version >= storedMaintenance)
+      for (const decision of listUnrecordedMaintenance(this.#tables, this.#lastIndex))
+        this.#tables.maintenance.put(decision);
     this.#recordedVersion = Math.max(this.#recordedVersion, version);
     return COMMAND_RESULT_VOID;
   }

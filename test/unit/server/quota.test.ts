@@ -63,6 +63,14 @@ const coordinate = (segment: string) => ({
   coord: { vec: [0], error: 0, adjustment: 0, height: 0 },
 });
 const FAILING = check("alive", { status: "critical", output: "connection refused" });
+const MAINTENANCE = {
+  node: "n1",
+  nodeId: "",
+  serviceId: "",
+  serviceName: "",
+  reason: "",
+  hasAgent: true,
+};
 const DELETED = { metadata: { name: "old", deletionTimestamp: "2030-01-01T00:00:00Z" } };
 
 /** The bodies that a store without any room admits and refuses, for each command. */
@@ -128,6 +136,10 @@ const AT_QUOTA: {
   },
   "catalog.deregister": { admitted: [{ node: "n1", serviceId: "", checkId: "" }] },
   "catalog.remove": { admitted: [{ node: "n1", serviceId: "web", checkId: "", at: 1 }] },
+  "catalog.maintain": {
+    admitted: [{ ...MAINTENANCE, isActive: false }],
+    refused: [{ ...MAINTENANCE, isActive: true }],
+  },
   "catalog.dismiss": { admitted: [{ service: "web" }] },
   "catalog.reap": { admitted: [{ before: 1 }] },
   "query.set": {

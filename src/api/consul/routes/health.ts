@@ -92,6 +92,11 @@ export const healthRoutes: readonly Route[] = [
     description: "List the checks in a given state",
     parameters: [
       pathParam("state", "passing, warning, critical or any"),
+      queryParam(
+        "remembered",
+        "presence",
+        "Also list the maintenance of absent nodes and instances (Kvorum extension)",
+      ),
       META,
       NEAR,
       FILTER,
@@ -101,6 +106,7 @@ export const healthRoutes: readonly Route[] = [
     read: (state, options, call, context) =>
       readListFromBackend(call, context, "Health.State", {
         state,
+        ...(call.query.has("remembered") && { includesAbsent: true }),
         nodeMeta: parseNodeMetaParams(call),
         near: getNearParam(call, context),
         options,

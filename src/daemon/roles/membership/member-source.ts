@@ -1,7 +1,6 @@
 import {
   formatWanNodeName,
   KVORUM_ROLE_TAG,
-  MAINTENANCE_TAG,
   type PoolMember,
   parseServerTags,
 } from "../../../cluster/gossip/index.ts";
@@ -202,7 +201,6 @@ export function toLanPoolMember(
     expect: server?.expect ?? 0,
     bootstrap: server?.bootstrap ?? false,
     ...(server !== advertised && { isConsulServer: true }),
-    ...(!tags.has(MAINTENANCE_TAG) && { isOutdated: true }),
     ...(servingFault && { servingFault }),
     ...(tags.has(RELOAD_FAILURE_TAG) && { hasReloadFailed: true }),
     ...(tags.has(CALL_FAILURE_TAG) && { callFailure: tags.get(CALL_FAILURE_TAG) }),

@@ -6,11 +6,14 @@ import type {
   ObjectRow,
   TxnOp,
 } from "../../../model/index.ts";
+import { isMaintenanceMode } from "../../../model/index.ts";
 import type { CommandBodies, CommandType } from "../commands.ts";
 import type { ObjectChange } from "../objects/write.ts";
 import { measureKvEntry, measureObjectRow } from "../size.ts";
 import type { CatalogCheckInput } from "../tables/checks.ts";
 import { normalizeNameCase } from "../tables/keys.ts";
+import { toMaintenanceCheck } from "../tables/maintenance.ts";
+import { describeMaintenanceCheck } from "../tables/maintenance-rows.ts";
 import { findNode } from "../tables/nodes.ts";
 import { type CatalogServiceInput, findService } from "../tables/services.ts";
 import type { Table } from "../tables/table.ts";
@@ -72,6 +75,17 @@ const ESTIMATORS: { readonly [T in CommandType]: Estimator<CommandBodies[T]> } =
   "catalog.deregister": addsNothing,
   "catalog.remove": addsNothing,
   "catalog.dismiss": addsNothing,
+  // The number of ended decisions is bounded, and ending a maintenance must work in a full store.
+  "catalog.maintain": (tables, body) =>
+    body.isActive
+      ? [
+          estimateCheck(
+            tables,
+            toMaintenanceCheck({ ...body, requestedAt: TIME, index: 0 }),
+            undefined,
+          ),
+        ]
+      : [],
   "catalog.reap": addsNothing,
   "query.set": ({ queries }, { query }) => [
     estimateRow("queries", queries, { ...query, ...INDEXES }),
@@ -168,7 +182,12 @@ function estimateCheck(
       ? written
       : findService(tables, check.node, check.serviceId);
   const copied = service && { serviceName: service.service, serviceTags: service.tags ?? [] };
-  return estimateRow("checks", tables.checks, { ...check, ...copied, ...INDEXES });
+  const row = { ...check, ...copied, ...INDEXES };
+  const growth = estimateRow("checks", tables.checks, row);
+  if (!isMaintenanceMode(row)) return growth;
+  const decision = describeMaintenanceCheck(tables, row, { requestedAt: TIME, index: 0 });
+  const { bytes } = estimateRow("checks", tables.maintenance, decision);
+  return { ...growth, bytes: growth.bytes + Math.max(0, bytes) };
 }
 
 /** Reports whether a check belongs to an instance. Ignores case, as the store does. */

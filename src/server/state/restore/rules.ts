@@ -32,6 +32,7 @@ import {
   type RestoreOptions,
   removeBackupRows,
 } from "./context.ts";
+import { keepMaintenance } from "./maintenance.ts";
 import { keepSemaphoreHolders } from "./semaphores.ts";
 
 type Merge = (restore: Restore) => Steps;
@@ -69,6 +70,7 @@ const STORE_RULES: Readonly<Record<StoreTableName, "backup" | Merge>> = {
   history: restartHistory,
   writerNames: ({ restored }) => forgetWriterNames(restored),
   removals: ({ restored }) => markTombstonesRestored(restored),
+  maintenance: keepMaintenance,
   objects: mergeObjectTables,
 };
 

@@ -8,6 +8,7 @@ import { REPLAY_RULES } from "../replay-rules.ts";
 import type { WriteTx } from "../tx.ts";
 import { clearCatalogTombstone } from "./catalog-tombstones.ts";
 import { buildCompoundKey, normalizeNameCase } from "./keys.ts";
+import { onCheckDeleted, onCheckWritten } from "./maintenance-rows.ts";
 import { bumpNodeIndex } from "./node-index.ts";
 import {
   bumpNodeServiceIndexes,
@@ -76,6 +77,7 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
   }
   if (old !== undefined) recordChange(tx, old);
   tables.checks.put(check);
+  onCheckWritten(tx, check);
   recordChange(tx, check);
   if (check.status !== (old?.status ?? "passing"))
     tx.emit({ kind: "happened", what: toCheckEvent(check, old?.status ?? "") });
@@ -85,7 +87,7 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
  * Builds a status change event. Keeps only the first line of output, because the journal retains
  * events for hours. For maintenance, that is the reason.
  */
-function toCheckEvent(check: Check, before: string): JournalPayload {
+function toCheckEvent(check: CatalogCheckInput, before: string): JournalPayload {
   const text = isMaintenanceCheck(check.checkId) ? check.notes : check.output;
   const output = text.trimStart().split("\n", 1)[0]?.slice(0, MAX_EVENT_OUTPUT_LENGTH) ?? "";
   return {
@@ -101,6 +103,17 @@ function toCheckEvent(check: Check, before: string): JournalPayload {
   };
 }
 
+/** Tells the journal of a maintenance. It shows the end as the recovery of the check. */
+export function emitMaintenanceEvent(
+  tx: WriteTx,
+  check: CatalogCheckInput,
+  isStart: boolean,
+): void {
+  const ended = { ...check, status: "passing", notes: "" };
+  const what = isStart ? toCheckEvent(check, "") : toCheckEvent(ended, check.status);
+  tx.emit({ kind: "happened", what });
+}
+
 /** Deletes a check, if it exists, and invalidates the sessions bound to it. */
 export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
   const { tables } = tx;
@@ -111,11 +124,8 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
   if (check.serviceId === "") tx.bump("services");
   tables.checks.remove(buildCompoundKey(normalizeNameCase(node), normalizeNameCase(checkId)));
   recordChange(tx, check);
-  // Maintenance ends with the deletion of its check, so the journal shows that as a recovery.
-  if (isMaintenanceCheck(check.checkId)) {
-    const ended = { ...check, status: "passing", notes: "" };
-    tx.emit({ kind: "happened", what: toCheckEvent(ended, check.status) });
-  }
+  const lasts = onCheckDeleted(tx, check);
+  if (isMaintenanceCheck(check.checkId) && !lasts) emitMaintenanceEvent(tx, check, false);
   invalidateCheckSessions(tx, node, checkId);
 }
 

@@ -1,4 +1,9 @@
-import type { Check, InstanceWithChecks, ServiceInstance } from "../../../model/index.ts";
+import type {
+  Check,
+  InstanceWithChecks,
+  MaintenanceDecision,
+  ServiceInstance,
+} from "../../../model/index.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
 import { collectRows, type PageScan, selectRows } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
@@ -13,6 +18,7 @@ import {
 } from "./catalog-reader.ts";
 import { findCheck, getCheckStatusIndex } from "./checks.ts";
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
+import { toMaintenanceCheck } from "./maintenance.ts";
 import { getNodeChecksIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
 import {
@@ -36,6 +42,11 @@ export class HealthReader {
   /** Returns one check of a node. Names and IDs ignore case. */
   findCheck(node: string, checkId: string): Check | undefined {
     return findCheck(this.#source.tables, node, checkId);
+  }
+
+  /** Lists the active maintenance of the nodes and instances that are not in the catalog. */
+  listAbsentMaintenance(): readonly MaintenanceDecision[] {
+    return this.#source.tables.maintenance.by.absent.valuesUnder("");
   }
 
   node(node: string, watch?: WatchSet, scan?: PageScan): IndexedResult<readonly Check[]> {
@@ -87,12 +98,18 @@ export class HealthReader {
     nodeMeta: NodeMetaFilter,
     watch?: WatchSet,
     scan?: PageScan,
+    includesAbsent = false,
   ): IndexedResult<readonly Check[]> {
     const { tables } = this.#source;
     const filtered = Object.keys(nodeMeta).length > 0;
     const topic = state === "any" ? WATCH_TOPICS.checks : WATCH_TOPICS.checksInState(state);
     watchTopics(this.#source, watch, topic, ...(filtered ? [WATCH_TOPICS.nodes] : []));
-    const checks = listChecksByStatus(tables, state, scan);
+    const stored = listChecksByStatus(tables, state, scan);
+    const addsAbsent =
+      includesAbsent && (state === "critical" || state === "any") && (scan?.from ?? "") === "";
+    const checks = addsAbsent
+      ? [...this.listAbsentMaintenance().map(toAbsentCheck), ...stored]
+      : stored;
     // With a node metadata filter, the result also depends on the nodes table, so that table's
     // index is included below.
     const index = state === "any" ? tables.indexOf("checks") : getCheckStatusIndex(tables, state);
@@ -155,6 +172,16 @@ function reportedConnectIndex(
   for (const service of new Set(tree.valuesUnder(prefix).map((instance) => instance.service)))
     index = Math.max(index, getServiceIndex(tables, service, true, ALL_TABLES));
   return index;
+}
+
+function toAbsentCheck(decision: MaintenanceDecision): Check {
+  const target = decision.serviceId === "" ? "node" : "instance";
+  return {
+    ...toMaintenanceCheck(decision),
+    output: `The ${target} is absent. This mode applies when it returns.`,
+    createIndex: decision.index,
+    modifyIndex: decision.index,
+  };
 }
 
 function listChecksByStatus(

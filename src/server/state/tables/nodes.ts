@@ -10,6 +10,7 @@ import type { WriteTx } from "../tx.ts";
 import { deleteCheck } from "./checks.ts";
 import { deleteCoordinates } from "./coordinates.ts";
 import { buildCompoundKey, buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
+import { resumeNodeMaintenance } from "./maintenance.ts";
 import { bumpNodeIndex, dropNodeIndexes } from "./node-index.ts";
 import { bumpNodeServiceIndexes } from "./service-index.ts";
 import { deleteService } from "./services.ts";
@@ -45,6 +46,7 @@ export function ensureNode(tx: WriteTx, input: CatalogNodeInput): void {
   tables.nodes.put(node);
   recordChange(tx, node.node);
   bumpNodeServiceIndexes(tx, node.node);
+  resumeNodeMaintenance(tx, node);
 }
 
 /** Returns the node that `ensureNode` would delete because the input renames it, if any. */

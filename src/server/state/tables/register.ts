@@ -1,11 +1,19 @@
 import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
-import { integerSchema, optional, record, stringSchema } from "../../../lib/util/schema.ts";
+import {
+  booleanSchema,
+  integerSchema,
+  optional,
+  record,
+  stringSchema,
+} from "../../../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import {
   type CatalogRegistration,
   type DeregistrationCutoffs,
   type DeregistrationTombstone,
   deregistrationCutoffsSchema,
+  isMaintenanceMode,
+  parseMaintenanceCheckId,
   type RemovalCause,
   type RemovedCatalogIds,
   registrationSchema,
@@ -24,6 +32,8 @@ import {
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./checks.ts";
 import { normalizeNameCase } from "./keys.ts";
 import { clearServiceLoss } from "./lost-services.ts";
+import { acceptAgentMaintenance, findAgentMaintenance } from "./maintenance.ts";
+import { endMaintenance, storesMaintenance } from "./maintenance-rows.ts";
 import {
   deleteNode,
   deleteNodeServicesAndChecks,
@@ -39,6 +49,14 @@ interface CatalogTarget {
   readonly serviceId: string;
   readonly checkId: string;
 }
+interface DeregisterBody extends CatalogTarget {
+  readonly cause?: RemovalCause | undefined;
+  /** Set if nobody has asked for an instance's removal, or if its successor inherits the mode. */
+  readonly keepsMaintenance?: boolean | undefined;
+  /** When the end of a maintenance was requested, in Unix milliseconds by the leader's clock. */
+  readonly requestedAt?: number | undefined;
+}
+
 const named = { node: stringSchema, serviceId: stringSchema, checkId: stringSchema };
 
 export const CATALOG_COMMANDS = {
@@ -55,14 +73,13 @@ export const CATALOG_COMMANDS = {
   "catalog.deregister": defineCommand({
     number: 6,
     since: 0,
-    body: record<CatalogTarget & { readonly cause?: RemovalCause | undefined }>({
+    body: record<DeregisterBody>({
       ...named,
       cause: optional(removalCauseSchema),
+      keepsMaintenance: optional(booleanSchema),
+      requestedAt: optional(integerSchema),
     }),
-    apply: wrapVoidCommand((tx, body) => {
-      if (body.cause === undefined) applyDeregister(tx, body);
-      else tx.defer(removeAutomatically(tx, body, body.cause));
-    }),
+    apply: wrapVoidCommand(applyDeregister),
   }),
   /** Forgets that a service has lost its last instance, and returns whether that was recorded. */
   "catalog.dismiss": defineCommand({
@@ -168,14 +185,22 @@ function applyAntiEntropySync(tx: WriteTx, { registration, heeds }: SyncBody): R
     !isRemovedAfter(getRemoval(service.id, ""), heeds.service, heeds.registered?.service);
   const services = new Set(service === undefined || writesService ? [] : [service.id]);
   const removedChecks: string[] = [];
-  const remaining = checks.filter(({ checkId, serviceId }, at) => {
+  const isCheckRemoved = (check: CatalogCheckInput, at: number): boolean => {
+    const [cutoff = 0, registeredAt = 0] = [heeds.checks[at], heeds.registered?.checks[at]];
+    const hasTombstone = isRemovedAfter(getRemoval("", check.checkId), cutoff, registeredAt);
+    if (!isMaintenanceMode(check) || !storesMaintenance(tx)) return hasTombstone;
+    const written = { check, nodeId: node.id, cutoff, registeredAt };
+    // A maintenance that ended before the data format had decisions has only a tombstone.
+    if (hasTombstone && findAgentMaintenance(tx.tables, written) === undefined) return true;
+    return !acceptAgentMaintenance(tx, written);
+  };
+  const remaining = checks.filter((check, at) => {
+    const { checkId, serviceId } = check;
     const belongsToWrittenService =
       writesService && normalizeNameCase(service.id) === normalizeNameCase(serviceId);
     const orphaned =
       serviceId !== "" && !belongsToWrittenService && getRemoval(serviceId, "") !== undefined;
-    const removed =
-      !orphaned &&
-      isRemovedAfter(getRemoval("", checkId), heeds.checks[at], heeds.registered?.checks[at]);
+    const removed = !orphaned && isCheckRemoved(check, at);
     if (orphaned) services.add(serviceId);
     if (removed) removedChecks.push(checkId);
     return !orphaned && !removed;
@@ -224,10 +249,15 @@ export function applyDeregisterWithTombstone(
 
 /**
  * Deletes a service or check, or the whole node if neither ID is set. A missing target is not an
- * error.
+ * error. An instance or a maintenance check takes its maintenance with it, but a node does not.
  */
-function applyDeregister(tx: WriteTx, { node, serviceId, checkId }: CatalogTarget): void {
-  if (serviceId !== "") tx.defer(deleteService(tx, node, serviceId));
+function applyDeregister(tx: WriteTx, body: DeregisterBody): void {
+  const { node, serviceId, checkId, cause, keepsMaintenance, requestedAt } = body;
+  const maintained = serviceId || parseMaintenanceCheckId(checkId);
+  const endsMaintenance = maintained !== undefined && keepsMaintenance !== true;
+  if (endsMaintenance && !endMaintenance(tx, { node, serviceId: maintained }, requestedAt)) return;
+  if (cause !== undefined) tx.defer(removeAutomatically(tx, body, cause));
+  else if (serviceId !== "") tx.defer(deleteService(tx, node, serviceId));
   else if (checkId !== "") deleteCheck(tx, node, checkId);
   else tx.defer(deleteNode(tx, node));
 }

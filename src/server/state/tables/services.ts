@@ -16,6 +16,7 @@ import { deleteCheck } from "./checks.ts";
 import { getConnectServiceName } from "./definitions.ts";
 import { buildCompoundKey, buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { clearServiceLoss } from "./lost-services.ts";
+import { resumeInstanceMaintenance } from "./maintenance.ts";
 import { bumpNodeIndex } from "./node-index.ts";
 import { bumpServiceIndex, bumpServiceListIndex, dropServiceIndexes } from "./service-index.ts";
 import type { StateTables } from "./tables.ts";
@@ -74,6 +75,7 @@ export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
   if (old?.service !== instance.service || !deepEqual(old.tags, instance.tags))
     bumpServiceListIndex(tx);
   bumpServiceIndex(tx, instance);
+  if (old === undefined) resumeInstanceMaintenance(tx, instance);
 }
 
 /** Deletes an instance, if it exists, and its checks. */

@@ -16,6 +16,7 @@ import {
 } from "./definitions.ts";
 import { KEY_TIMERS_TABLE } from "./kv-timers.ts";
 import { LOST_SERVICES_TABLE } from "./lost-services.ts";
+import { MAINTENANCE_TABLE } from "./maintenance-table.ts";
 import { IndexTable, type SnapshotTable, Table } from "./table.ts";
 
 /** The tables whose last modification index is tracked for table-wide blocking queries. */
@@ -48,6 +49,7 @@ export class StateTables {
   readonly keyTimers = new Table(KEY_TIMERS_TABLE);
   readonly removals = new Table(CATALOG_TOMBSTONES_TABLE);
   readonly lostServices = new Table(LOST_SERVICES_TABLE);
+  readonly maintenance = new Table(MAINTENANCE_TABLE);
   /** The orchestrator and ACL tables (see `objects/`). */
   readonly objects = new ObjectTableStore();
   readonly retention = new Table(RETENTION_RULES_TABLE);

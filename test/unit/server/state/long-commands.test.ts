@@ -68,6 +68,7 @@ const LONG_BODIES: {
   "catalog.sync": { registration: FAIL_CHECK, heeds: { service: 0, checks: [0] } },
   "catalog.deregister": { node: "n1", serviceId: "", checkId: "" },
   "catalog.remove": { node: "n1", serviceId: "web", checkId: "", at: 1 },
+  "catalog.maintain": BOUNDED,
   "catalog.dismiss": BOUNDED,
   "catalog.reap": TESTED_ELSEWHERE,
   txn: { ops: [DELETE_NODE, READ_LOCK] },

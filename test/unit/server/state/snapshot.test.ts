@@ -227,7 +227,7 @@ describe("state snapshots", () => {
   it("keep record type numbers stable", () => {
     const tables = new StateTables().stored.map(([name, { record }]) => `${record} ${name}`);
     const inOrder =
-      "2 indexes,3 nodes,4 services,5 checks,6 sessions,7 queries,8 coordinates,9 autopilot,10 tombstones,15 prefixIndexes,17 keyTimers,13 removals,30 lostServices,14 objects,20 retention,21 history,23 writerNames,22 receipts,11 kv";
+      "2 indexes,3 nodes,4 services,5 checks,6 sessions,7 queries,8 coordinates,9 autopilot,10 tombstones,15 prefixIndexes,17 keyTimers,13 removals,30 lostServices,31 maintenance,14 objects,20 retention,21 history,23 writerNames,22 receipts,11 kv";
     assert.deepEqual(
       [tables.join(), HEADER_RECORD_TYPE, STAGED_RESTORE_RECORD_TYPE, END_RECORD_TYPE],
       [inOrder, 1, 12, 255],

@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../../../lib/util/errors.ts";
-import { getServiceMaintenanceId, NODE_MAINTENANCE_ID } from "../../../../model/index.ts";
+import { getMaintenanceCheckId } from "../../../../model/index.ts";
 import { callBackend, WRITE_PARAMETERS } from "../../reads.ts";
 import { FALSE_RESPONSE, TRUE_RESPONSE } from "../../responses/route-response.ts";
 import { pathParam, queryParam, type Route } from "../../route.ts";
@@ -22,8 +22,7 @@ export const maintenanceRoutes: readonly Route[] = [
     responses: {
       200: "`true`, or `false` if it was already in that state. The first reason then stays",
       400: "A parameter is missing or invalid",
-      404: "The catalog has no such node or instance",
-      409: "The node's agent is too old",
+      404: "The cluster knows no such node or instance",
     },
     async handle(call, context) {
       const node = requirePathParam(call, "node name");
@@ -32,7 +31,7 @@ export const maintenanceRoutes: readonly Route[] = [
       if (serviceId === "" && call.query.has("service-id"))
         throw new BadRequestError("The service-id is empty. Omit it to select the whole node");
       const { enable, reason } = parseMaintenanceRequest(call);
-      const id = serviceId === "" ? NODE_MAINTENANCE_ID : getServiceMaintenanceId(serviceId);
+      const id = getMaintenanceCheckId(serviceId);
       call.audit?.add([{ action: enable ? "write" : "delete", type: "check", name: "", id, node }]);
       const request = { node, serviceId, enable, reason };
       const hasChanged = await callBackend(call, context, "Catalog.Maintain", request);

@@ -20,6 +20,7 @@ const COMPLETES_WRITE: Readonly<Record<CommandType, boolean>> = {
   "autopilot.set": true,
   "catalog.deregister": true,
   "catalog.dismiss": true,
+  "catalog.maintain": true,
   "catalog.reap": false,
   "catalog.register": true,
   "catalog.remove": true,

@@ -82,11 +82,11 @@ export const STORE_SAMPLES: SampleTable = {
     },
   },
   "Catalog.Maintain": {
-    "catalog.register": async (server) => {
+    "catalog.maintain (start)": async (server) => {
       await register(server);
       return { ...INSTANCE, enable: true, reason: "" };
     },
-    "catalog.remove": async (server) => {
+    "catalog.maintain (end)": async (server) => {
       await register(server);
       await server.call("Catalog.Maintain", { ...INSTANCE, enable: true, reason: "" });
       return { ...INSTANCE, enable: false, reason: "" };

@@ -172,6 +172,6 @@ function describeEvent(event: JournalEventJson): string {
     case "key":
       return `${event.Key}: ${Change}`;
     case "restore":
-      return "the state was restored from a snapshot";
+      return `the state was restored from a snapshot${event.Undo ? `. To undo that, run on ${Node}: ${event.Undo}` : ""}`;
   }
 }

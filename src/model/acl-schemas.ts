@@ -29,6 +29,7 @@ import type {
   BindingRuleInput,
   LegacyTokenInput,
 } from "./acl-calls.ts";
+import type { AclPlanChange } from "./acl-plan.ts";
 import type { RowInput } from "./changes.ts";
 
 export const aclTableSchema = oneOf<AclTable>(
@@ -81,6 +82,22 @@ type AclWriteVariant<K extends AclWriteRequest["kind"]> = Extract<
   AclWriteRequest,
   { readonly kind: K }
 >;
+const policySchema = record<Omit<RowInput<AclPolicyRow>, "imported">>({
+  ...named,
+  rules: stringSchema,
+  datacenters: list(stringSchema),
+});
+const roleSchema = record<AclRoleInput>({ ...named, ...grants });
+const ruleSchema = record<BindingRuleInput>({
+  id: stringSchema,
+  description: stringSchema,
+  authMethod: stringSchema,
+  selector: stringSchema,
+  bindType: stringSchema,
+  bindName: stringSchema,
+  bindVariable: optional(stringSchema),
+});
+
 export const aclWriteSchema: Schema<AclWriteRequest> = discriminatedUnion<AclWriteRequest>("kind", {
   token: record<AclWriteVariant<"token">>({ kind: oneOf("token"), isNew: booleanSchema, token }),
   "token-clone": record<AclWriteVariant<"token-clone">>({
@@ -90,28 +107,16 @@ export const aclWriteSchema: Schema<AclWriteRequest> = discriminatedUnion<AclWri
   }),
   policy: record<AclWriteVariant<"policy">>({
     kind: oneOf("policy"),
-    policy: record<Omit<RowInput<AclPolicyRow>, "imported">>({
-      ...named,
-      rules: stringSchema,
-      datacenters: list(stringSchema),
-    }),
+    policy: policySchema,
   }),
   role: record<AclWriteVariant<"role">>({
     kind: oneOf("role"),
-    role: record<AclRoleInput>({ ...named, ...grants }),
+    role: roleSchema,
   }),
   method: record<AclWriteVariant<"method">>({ kind: oneOf("method"), method }),
   rule: record<AclWriteVariant<"rule">>({
     kind: oneOf("rule"),
-    rule: record<BindingRuleInput>({
-      id: stringSchema,
-      description: stringSchema,
-      authMethod: stringSchema,
-      selector: stringSchema,
-      bindType: stringSchema,
-      bindName: stringSchema,
-      bindVariable: optional(stringSchema),
-    }),
+    rule: ruleSchema,
   }),
   legacy: record<AclWriteVariant<"legacy">>({
     kind: oneOf("legacy"),
@@ -127,3 +132,24 @@ export const aclWriteSchema: Schema<AclWriteRequest> = discriminatedUnion<AclWri
     secretId: stringSchema,
   }),
 });
+
+type AclPlanVariant<Kind> = Extract<AclPlanChange, { readonly kind: Kind }>;
+const expectedIndex = optional(finiteNumberSchema);
+
+export const aclPlanSchema: Schema<readonly AclPlanChange[]> = list(
+  discriminatedUnion<AclPlanChange>("kind", {
+    policy: record<AclPlanVariant<"policy">>({
+      kind: oneOf("policy"),
+      policy: policySchema,
+      expectedIndex,
+    }),
+    role: record<AclPlanVariant<"role">>({ kind: oneOf("role"), role: roleSchema, expectedIndex }),
+    rule: record<AclPlanVariant<"rule">>({ kind: oneOf("rule"), rule: ruleSchema, expectedIndex }),
+    delete: record<AclPlanVariant<"delete">>({
+      kind: oneOf("delete"),
+      table: oneOf("aclPolicies", "aclRoles", "aclBindingRules"),
+      id: stringSchema,
+      expectedIndex,
+    }),
+  }),
+);

@@ -1,6 +1,7 @@
 import type { MaybeAsync } from "../lib/util/async/maybe-async.ts";
 import type { MethodName, MethodRequest, MethodResponse, MethodsWith } from "./methods.ts";
 import type { ReadMeta, ReadOptions, ReadResponse, WriteOptions } from "./options.ts";
+import type { RestoreReport } from "./snapshot-origin.ts";
 
 /** A stream of bytes, used to save and restore snapshots. */
 interface ByteChunkStream {
@@ -41,15 +42,10 @@ export interface StreamingRpcMethods {
       readonly body: AsyncIterable<Uint8Array>;
       /** Whether a snapshot of this cluster replaces its ACLs too. */
       readonly restoresAcls?: boolean | undefined;
+      /** A random ID, by which the agent can ask for the outcome with `Snapshot.Settle`. */
+      readonly id?: string | undefined;
     };
-    readonly response:
-      | {
-          /** What the restore has stopped, forgotten or skipped. */
-          readonly warnings: readonly string[];
-          /** What the restore has kept of the replaced state, and where. */
-          readonly notes?: readonly string[] | undefined;
-        }
-      | undefined;
+    readonly response: RestoreReport | undefined;
   };
 }
 

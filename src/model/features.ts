@@ -71,6 +71,14 @@ const FEATURES = {
       "Health.State/includesAbsent": "keep",
     },
   },
+  "the history of ACLs, and the undo of a restore": {
+    since: 12,
+    storedFields: {
+      "restore/keep.undo": "omit",
+      "clusters/aclHistory": "keep",
+      "clusters/undo": "keep",
+    },
+  },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export function hasFeature(logVersion: number, name: keyof typeof FEATURES): boolean {

@@ -80,7 +80,10 @@ export type JournalPayload =
     }
   | KeyJournalPayload
   /** The entire state was restored from a snapshot. */
-  | { readonly kind: "restore" };
+  | {
+      readonly kind: "restore";
+      readonly undo?: { readonly node: string; readonly command: string };
+    };
 
 export type InstanceEventChange = "registered" | "deregistered" | RemovalCause;
 type MemberChange = "join" | "leave" | "failed" | "forgotten";
@@ -144,6 +147,8 @@ export interface JournalEvent {
 
 /** An event of `GET /v1/agent/journal`. The fields present depend on its kind. */
 export interface JournalEventJson {
+  /** The command that undoes a restore. It must run on `Node`. */
+  readonly Undo?: string;
   readonly ID: string;
   readonly Time: string;
   readonly Kind: JournalPayload["kind"];

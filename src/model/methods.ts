@@ -21,7 +21,8 @@ import type {
   AclReplicationStatus,
   ResolvedTokenPermissions,
 } from "./acl-calls.ts";
-import { aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
+import type { AclPlanFindings } from "./acl-plan.ts";
+import { aclPlanSchema, aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
 import type {
   CatalogNode,
   CatalogUsage,
@@ -110,6 +111,7 @@ import {
   txnOpSchema,
 } from "./schemas.ts";
 import type { Session } from "./session.ts";
+import type { RestoreReport } from "./snapshot-origin.ts";
 import type { TxnResponse } from "./txn.ts";
 import { WORKLOAD_METHODS } from "./workload/methods.ts";
 import type { IssuedMark } from "./writes/ids.ts";
@@ -525,6 +527,13 @@ export const RPC_METHODS = {
     { table: aclTableSchema, id: stringSchema },
     returns<void>(),
   ),
+  "Acl.CheckPlan": defineMethod(
+    LEADER_QUERY,
+    { changes: aclPlanSchema },
+    returns<AclPlanFindings>(),
+  ),
+  /** Applies all changes or none. */
+  "Acl.ApplyPlan": defineMethod(DISCOVERY_WRITE, { changes: aclPlanSchema }, returns<void>()),
   /** Returns the status of ACL replication from the primary datacenter. */
   "Acl.Replication": defineMethod(
     { ...STORE_WRITE, isIdempotent: true, hasReceipt: false },
@@ -711,6 +720,12 @@ export const RPC_METHODS = {
   ),
   /** If `id` is empty, transfers leadership to the most up-to-date server. */
   "Operator.RaftTransferLeader": defineMethod(ACTION, { id: stringSchema }, returns<void>()),
+  /** Returns the report of a restore that has taken effect. Otherwise ensures that it never will. */
+  "Snapshot.Settle": defineMethod(
+    { ...ACTION, isIdempotent: true },
+    { id: stringSchema },
+    returns<RestoreReport | undefined>(),
+  ),
   /** Has all servers compare their replicas and reread their files. */
   "Operator.Verify": defineMethod(
     { ...REPORT, isIdempotent: true, timeoutMs: 3 * REPLICA_CHECK_TIMEOUT_MS },

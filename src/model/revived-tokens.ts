@@ -6,7 +6,10 @@ import { MANAGEMENT_POLICY_ID } from "./acl.ts";
 const MAX_LISTED_TOKENS = 100;
 
 export const KEPT_ACLS_NOTE =
-  "The current ACL tokens, roles and policies stay. To get the earlier ones, use -restore-acls.";
+  "The current ACL tokens, roles and policies stay, as do Kubernetes' roles, bindings and service accounts. To get the earlier ones, use -restore-acls.";
+
+export const OPEN_RESTORE_ADVICE =
+  "The restore may have taken effect. If so, `kvorum events` on any agent shows it, with the command that undoes it";
 
 /** For a command that cannot compare the tokens before and after it. */
 export const REVIVED_TOKENS_NOTICE =

@@ -26,6 +26,7 @@ import type { ProblemStartTracker } from "./overview/problem-starts.ts";
 import type { StoreQuota } from "./quota/quota.ts";
 import type { AnswerTrackers } from "./reads/answer-trackers.ts";
 import type { ReplicationMonitor } from "./replication-monitor.ts";
+import type { RestoreAttempts } from "./restore-attempts.ts";
 import type { RestoreFence } from "./restore-fence.ts";
 import {
   type CommandBodies,
@@ -66,6 +67,7 @@ export interface ServerContext {
   readonly logVersions: LogVersionTracker;
   readonly quota: StoreQuota;
   readonly restoreFence: RestoreFence;
+  readonly restoreAttempts: RestoreAttempts;
   readonly verifier: ReplicaVerifier;
   readonly problemStarts: ProblemStartTracker;
   readonly computedReads: FairQueue;

@@ -312,9 +312,11 @@ export class Dispatcher {
     if (!this.#leaderDeps.context.leadership.isLeader)
       throw new KvorumError("not-leader", "Not the leader");
     const { access, raft } = this.#leaderDeps.context;
-    if (!access.appliesTo(request)) return await this.#runEndpoint(method, request, onCancel);
-    // On a new leader, the caller's token may be in the part of the log that is not applied yet.
-    if (!raft.holdsLease()) await this.#reads.confirmLeadership();
+    const needsToken = access.appliesTo(request);
+    // A new leader may not have applied the rows that the handler reads, or the caller's token.
+    if (needsToken ? !raft.holdsLease() : !raft.isCurrentLeader)
+      await this.#reads.confirmLeadership();
+    if (!needsToken) return await this.#runEndpoint(method, request, onCancel);
     const run = () => this.#runEndpoint(method, request, onCancel);
     const id = getWriteId(request);
     if (id === undefined || !mayHaveRivals(id)) return await access.call(method, request, run);

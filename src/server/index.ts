@@ -5,9 +5,6 @@ export type {
   LoginIdentity,
 } from "./auth-method-service.ts";
 export { CommandTimers } from "./command-timers.ts";
-export { checkIdentities } from "./endpoints/acl/grants.ts";
-export { checkBindingRule } from "./endpoints/acl/methods.ts";
-export { checkAclName, checkUnreservedName } from "./endpoints/acl/policies.ts";
 export type {
   DatacenterRouter,
   GossipPoolService,

@@ -10,10 +10,11 @@ import {
 } from "../model/index.ts";
 import { findRolloutFailure, TASK_CHECK_NAME } from "../model/workload/index.ts";
 import type { ServerContext } from "./context.ts";
+import { findRestoreUndo, formatUndoCommand } from "./endpoints/restore-outcome.ts";
 import { Journal, withoutValues } from "./event-log/index.ts";
 import type { ServerOptions } from "./interfaces.ts";
 import { JOURNAL_BATCH_DELAY_MS, MAX_JOURNAL_WAIT_MS } from "./limits.ts";
-import type { StateStore } from "./state/index.ts";
+import { getRestoreIndex, type StateStore } from "./state/index.ts";
 
 /** Maximum number of starting tasks whose first passing check is kept out of the journal. */
 const MAX_ROUTINE_CHECK_FAILURES = 10_000;
@@ -72,7 +73,7 @@ export function recordJournalEvents(
     hub.onEvents((events) => {
       isReplayDone ||= raft.status().appliedIndex >= initialLastIndex;
       for (const event of events) {
-        if (event.kind === "restored") journal.record({ kind: "restore" });
+        if (event.kind === "restored") journal.record(describeRestore(hub.state));
         else if (event.kind === "happened" && isReplayDone) record(event.what);
       }
     }),
@@ -230,4 +231,11 @@ export class RoutineEventFilter {
       if (agentName === name) return status.state === "unknown" && status.code === "stopped";
     return false;
   }
+}
+
+/** Names the undo if the state is that of a restore, and not of a snapshot from a later index. */
+function describeRestore(state: StateStore): JournalPayload {
+  const undo = getRestoreIndex(state.tables) === state.lastIndex && findRestoreUndo(state);
+  if (!undo) return { kind: "restore" };
+  return { kind: "restore", undo: { node: undo.node, command: formatUndoCommand(undo) } };
 }

@@ -43,6 +43,7 @@ import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
 import { findRelay } from "./relay.ts";
 import { ReplicationMonitor } from "./replication-monitor.ts";
+import { RestoreAttempts } from "./restore-attempts.ts";
 import { RestoreFence } from "./restore-fence.ts";
 import { isUpgradeHeld } from "./upgrade/hold.ts";
 import { registerUsageMetrics } from "./usage-metrics.ts";
@@ -55,6 +56,7 @@ import { WriteDrainer } from "./write-drainer.ts";
 export interface Server extends AsyncDisposable {
   /** The backend for in-process callers. Forwards calls as needed. */
   readonly backend: RpcBackend;
+  readonly condition: Pick<LiveServerCondition, "hasCaughtUp" | "knowsLeader">;
   /** Returns this server's view of the members. */
   members(): readonly Member[];
   /** Returns whether a verification has found that this replica differs from another. */
@@ -156,6 +158,7 @@ export function createServer(options: ServerOptions): Server {
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
     backend: backends.local,
+    condition: reads.condition,
     members: () => context.members.members(),
     hasMismatch: () => context.verifier.condition?.kind === "mismatch",
     handOver: () => handOver(context),
@@ -251,6 +254,7 @@ function createContext({
     logVersions,
     quota: new StoreQuota({ settings, platform, raft, state: hub.state, logVersions }),
     restoreFence: new RestoreFence(),
+    restoreAttempts: new RestoreAttempts(),
     verifier: new ReplicaVerifier({ platform, raft, hub, refill }),
     computedReads: new FairQueue("computed", clock),
     largeTransactions: new FairQueue("transactions", clock),

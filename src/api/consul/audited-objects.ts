@@ -4,7 +4,9 @@ import { assertNever } from "../../lib/util/assert.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import {
   type AclPermissions,
+  type AclPlanChange,
   type AclQueryResult,
+  getAclPlanTarget,
   getTokenName,
   type KvReadOp,
   type KvWriteOp,
@@ -115,6 +117,27 @@ export function describeAclRows(
     })),
   ];
   return objects.map((object) => ({ action, ...object }));
+}
+
+/** Names the objects of a plan as its caller does. A deleted one has only its ID. */
+export function describeAclPlan(changes: readonly AclPlanChange[]): readonly AuditedObject[] {
+  const types = { aclPolicies: "policy", aclRoles: "role", aclBindingRules: "binding-rule" };
+  return changes.map((change): AuditedObject => {
+    const { table, id } = getAclPlanTarget(change);
+    const object = { action: "write", type: types[table], id } as const;
+    if (change.kind === "delete") return { ...object, action: "delete", name: "" };
+    if (change.kind === "policy") return { ...object, name: change.policy.name };
+    if (change.kind === "rule") {
+      const { authMethod, bindType, bindName } = change.rule;
+      return { ...object, name: authMethod, grants: [`${bindType}:${bindName}`] };
+    }
+    const policies = change.role.policies.map((link) => ({ id: link.name || link.id }));
+    return {
+      ...object,
+      name: change.role.name,
+      grants: listGrants({ ...change.role, policies }, {}),
+    };
+  });
 }
 
 function listGrants(

@@ -19,13 +19,14 @@ import type { BodyLimits, RequestBodyRule } from "./route.ts";
 export function createJsonBodyRule(
   description: string,
   decoder?: GoFieldDecoder<unknown>,
+  maxBytes = MAX_JSON_BYTES,
 ): RequestBodyRule {
   return {
     kind: "collect",
     type: "application/json",
     description,
     decoder,
-    limit: () => ({ announced: MAX_JSON_BYTES, collected: MAX_JSON_BYTES }),
+    limit: () => ({ announced: maxBytes, collected: maxBytes }),
     tooLarge: (size, limit) => `Request body(${size} bytes) too large, max size: ${limit} bytes.`,
   };
 }

@@ -3,14 +3,18 @@ import { rename, rm, stat } from "node:fs/promises";
 import { dirname, extname } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { type Client, createStatusError } from "../../api/client/index.ts";
+import { type Client, createStatusError, TransportError } from "../../api/client/index.ts";
 import { decryptWithFileKey, encryptWithFileKey } from "../../cluster/storage/index.ts";
 import { DiskSpaceGuard, getDiskReserveBytes, measureDiskSpace } from "../../lib/platform/index.ts";
 import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
-import { RESTORE_NOTES_HEADER, SNAPSHOT_KEY_HEADER } from "../../model/index.ts";
+import {
+  OPEN_RESTORE_ADVICE,
+  RESTORE_NOTES_HEADER,
+  SNAPSHOT_KEY_HEADER,
+} from "../../model/index.ts";
 import { exportConsulSnapshot } from "../../server/consul-snapshot/index.ts";
 import { type ArchiveHeader, inspectArchive } from "../../server/snapshot-archive/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
@@ -133,7 +137,7 @@ async function save(
 
 export const snapshotRestoreCommand: Command = {
   usage: "snapshot restore [options] FILE",
-  help: "Replaces the store with a snapshot of Kvorum or Consul. All writes made after the snapshot are lost. The cluster keeps its nodes, CA, join tokens and unlock key,\nand its ACLs if the snapshot is its own. The leader first saves the replaced state in its data directory.",
+  help: "Replaces the store with a snapshot of Kvorum or Consul. All writes made after the snapshot are lost. The cluster keeps its nodes, CA, join tokens and unlock key,\nand its ACLs if they descend from the snapshot's. The leader first saves the replaced state in its data directory.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [KEY_FILE_FLAG, RESTORE_ACLS_FLAG],
   run: (flags, terminal) =>
@@ -155,10 +159,17 @@ async function restore(
   terminal: Terminal,
 ): Promise<number> {
   const tokens = await listAclTokens(client);
-  const { body, headers } = await client.ask("PUT", "/v1/snapshot", {
-    body: Readable.from(archive),
-    query: restoresAcls ? { "restore-acls": "true" } : {},
-  });
+  const upload = Readable.from(archive);
+  const { body, headers } = await client
+    .ask("PUT", "/v1/snapshot", {
+      body: upload,
+      query: restoresAcls ? { "restore-acls": "true" } : {},
+    })
+    .catch((error: unknown) => {
+      if (error instanceof TransportError && upload.readableEnded)
+        terminal.error(OPEN_RESTORE_ADVICE);
+      throw error;
+    });
   const report = body.length === 0 ? null : parseJson(body.toString("utf8"));
   const warnings = isJsonObject(report) ? report["Warnings"] : undefined;
   for (const warning of isJsonArray(warnings) ? warnings : [])

@@ -197,6 +197,21 @@ export class RaftDriver implements RaftNode {
     return silentMs < this.#maxSilenceMs;
   }
 
+  deferHandover(): Disposable {
+    return this.#handover.defer();
+  }
+
+  get dataAgeMs(): number | undefined {
+    return this.isCurrentLeader
+      ? 0
+      : this.#contacts.getDataAgeMs(this.#engine.applier.appliedIndex);
+  }
+
+  get isCurrentLeader(): boolean {
+    const { core, applier } = this.#engine;
+    return core.role === "leader" && applier.appliedIndex >= (core.termStart ?? 0);
+  }
+
   get hasUnappliedEntries(): boolean {
     const { core, applier } = this.#engine;
     return applier.appliedIndex < core.commitIndex;
@@ -352,6 +367,10 @@ export class RaftDriver implements RaftNode {
     this.#step({ kind: "receive", from, message });
     const { leader, time, term } = this.#engine.core;
     this.#contacts.recordContact(from, leader);
+    if (from === leader && (message.kind === "append" || message.kind === "heartbeat")) {
+      const commit = (message.kind === "heartbeat" && message.leaderCommit) || message.commit;
+      this.#contacts.recordLeaderCommit(commit, this.#engine.applier.appliedIndex);
+    }
     if (message.kind === "heartbeat" && from === leader) this.#unheardMs = message.silentMs;
     else if (message.kind === "timeout-now") this.#handover.beginProbation();
     else if (message.kind === "heartbeat-ok" && message.term === term)

@@ -226,7 +226,10 @@ export class RaftEngine {
   }
 
   #transmit(to: NodeId, message: RaftMessage): void {
-    this.gate.send(to, this.space.annotate(message));
+    const { commitIndex } = this.core;
+    const isBehind = message.kind === "heartbeat" && message.commit < commitIndex;
+    const sent = isBehind ? { ...message, leaderCommit: commitIndex } : message;
+    this.gate.send(to, this.space.annotate(sent));
   }
 
   #persisted(sequence: number, tookMs: number, entries: number): void {

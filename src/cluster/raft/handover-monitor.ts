@@ -51,6 +51,7 @@ export class HandoverMonitor {
   #timer: Disposable | undefined;
   #dueAt = 0;
   #probesUntil = 0;
+  #deferrals = 0;
   /** This leader does not hand over before this time, unless it has served well meanwhile. */
   #staysUntil = 0;
   /** The servers that have led since the probes began, unless this one has served well meanwhile. */
@@ -88,6 +89,17 @@ export class HandoverMonitor {
       ? Math.round(this.#window.measure(this.#listPeers(), clock.now()))
       : undefined;
     send(from, { kind: "probe-ok", term: core.term, round, delayMs });
+  }
+
+  /** Makes no handover until the result is disposed of, and then measures anew. */
+  defer(): Disposable {
+    this.#deferrals++;
+    return {
+      [Symbol.dispose]: () => {
+        this.#deferrals--;
+        this.#window.clear();
+      },
+    };
   }
 
   /** Must be called when the leader tells this server to take over. */
@@ -148,7 +160,7 @@ export class HandoverMonitor {
       this.#triedLeaders.clear();
     }
     const delayMs = Math.min(...halves);
-    if (delayMs < badMs || now < this.#staysUntil) return;
+    if (delayMs < badMs || now < this.#staysUntil || this.#deferrals > 0) return;
     const successor = this.#findSuccessor();
     if (successor === undefined || successor.delayMs * MIN_GAIN_RATIO > delayMs) return;
     log.warn("Handing over leadership, because another server responds much faster", {

@@ -2,12 +2,22 @@ import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { RaftConfiguration, RaftRole } from "./core/index.ts";
 
+interface CommitAnnouncement {
+  readonly commit: number;
+  readonly at: MonotonicMs;
+}
+
 /** Tracks when each peer was last heard from, for `LastContact` and server health. */
 export class LastContactTracker {
   readonly #clock: Clock;
   readonly #peers = new Map<NodeId, MonotonicMs>();
   #leaderAt: MonotonicMs | undefined;
   #leading = false;
+  /** When a leader last announced a commit index that this server has applied. */
+  #currentAt: MonotonicMs | undefined;
+  /** The oldest and the newest announcement that it has not applied. */
+  #oldestPending: CommitAnnouncement | undefined;
+  #newestPending: CommitAnnouncement | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -20,9 +30,41 @@ export class LastContactTracker {
   }
 
   role(role: RaftRole): void {
-    if (this.#leading && role !== "leader") this.#leaderAt = this.#clock.now();
+    if (this.#leading && role !== "leader") {
+      this.#leaderAt = this.#clock.now();
+      this.#currentAt = this.#leaderAt;
+      this.#oldestPending = undefined;
+      this.#newestPending = undefined;
+    }
     this.#leading = role === "leader";
     this.#peers.clear();
+  }
+
+  recordLeaderCommit(commit: number, appliedIndex: number): void {
+    this.#advance(appliedIndex);
+    this.#newestPending = { commit, at: this.#clock.now() };
+    this.#oldestPending ??= this.#newestPending;
+  }
+
+  /**
+   * Returns the age of a follower's data. After a partition it exceeds the time since the last
+   * contact, until the follower has applied its backlog. It is unknown until that has happened once.
+   */
+  getDataAgeMs(appliedIndex: number): number | undefined {
+    this.#advance(appliedIndex);
+    return this.#currentAt === undefined ? undefined : this.#clock.now() - this.#currentAt;
+  }
+
+  #advance(appliedIndex: number): void {
+    const [oldest, newest] = [this.#oldestPending, this.#newestPending];
+    if (oldest === undefined || newest === undefined) return;
+    if (newest.commit <= appliedIndex) {
+      this.#currentAt = newest.at;
+      this.#oldestPending = undefined;
+    } else if (oldest.commit <= appliedIndex) {
+      this.#currentAt = oldest.at;
+      this.#oldestPending = newest;
+    }
   }
 
   /** Time since the last contact with a leader, or `undefined` if there has been none. */

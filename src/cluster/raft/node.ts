@@ -105,6 +105,15 @@ export interface RaftNode extends AsyncDisposable {
    * observed (thesis §3.10).
    */
   transferLeadership(to?: NodeId): Promise<void>;
+  /** Keeps a slow leader from handing over by itself, until the result is disposed of. */
+  deferHandover(): Disposable;
+  /**
+   * The time since this server last had applied all that a leader had committed. It is `undefined` if
+   * that has not happened since the start.
+   */
+  readonly dataAgeMs: number | undefined;
+  /** Whether this server leads, and has applied all entries of earlier terms. */
+  readonly isCurrentLeader: boolean;
   /**
    * Bootstraps a cluster with these servers. Rejects with code `conflict` unless the log is empty.
    * Pass the result of `createEpoch`, unless one of the servers runs a version without epochs.

@@ -60,6 +60,7 @@ const restore = record<Omit<StreamingRpcMethods["Snapshot.Restore"]["request"], 
   options: writeOptionsSchema,
   isUnprivileged: optional(booleanSchema),
   restoresAcls: optional(booleanSchema),
+  id: optional(stringSchema),
 });
 
 /**

@@ -8,7 +8,12 @@ import {
   MANAGEMENT_POLICY_ID,
   REVIVED_TOKENS_NOTICE,
 } from "../../model/index.ts";
-import { isOwnPast, type ReplacedState, type StateStore } from "../../server/state/index.ts";
+import {
+  describeLineage,
+  doAclsDescendFrom,
+  type ReplacedState,
+  type StateStore,
+} from "../../server/state/index.ts";
 import { groupHistories } from "./histories.ts";
 import type { InstallPlan } from "./plan.ts";
 import type { Source, Survey } from "./sources/source.ts";
@@ -58,12 +63,13 @@ export function chooseAcls(
   recovered: StateStore,
   { replaced, restoresAcls }: Rewind,
 ): ReplacedState["acls"] {
-  const origin = { clusterId: recovered.workloads.view().cluster?.id ?? "", index: trace.index };
   // The timeline of another server has a present of its own, which the operator has chosen.
-  const isOwnCopy =
-    history.sources.every(({ kind }) => kind !== "server") &&
-    isOwnPast(replaced.state.workloads.view().cluster, origin);
-  if (!trace.hasPassedPoint && !isOwnCopy) return undefined;
+  const isEarlier = trace.hasPassedPoint || history.sources.every(({ kind }) => kind !== "server");
+  const lineage = describeLineage(recovered.tables, recovered.lastIndex);
+  // A point before the cluster's first rows names no cluster, but is on the same timeline.
+  const isBeforeAll = trace.hasPassedPoint && lineage.clusterId === "";
+  if (!isEarlier || !(isBeforeAll || doAclsDescendFrom(replaced.state.tables, lineage)))
+    return undefined;
   return restoresAcls ? "backup" : "current";
 }
 

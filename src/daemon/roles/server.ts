@@ -89,7 +89,9 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     security.attach(rpc);
     admission.attachRpc(rpc);
     scope.use(registerRpcCertificateMetrics(security, platform));
-    scope.use(authorizePeers(config, { rpc, hub, security }));
+    const own: { tokens?: AgentTokenStore; server?: Server } = {};
+    const getCondition = (): Server["condition"] => own.server?.condition ?? STARTING;
+    scope.use(authorizePeers(config, { rpc, hub, security }, getCondition));
     const autoConfigServer = await AutoConfigServer.open(config, platform.clock);
     const signing = { config, platform, rpc, security, state: hub.state, autoConfigServer };
     scope.use(serveCertificateRequests(signing));
@@ -106,7 +108,6 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     const historyParts = { storage, raft, rpc, pools, stored, state: hub.state, scope };
     const history = new ServerHistory(options, { ...historyParts, listJoinAddresses: joins.list });
     const restoreGate = new RestoreGate(options, raft);
-    const own: { tokens?: AgentTokenStore } = {};
     const server = scope.use(
       buildServer(options, {
         storage,
@@ -123,6 +124,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
       }),
     );
+    own.server = server;
     scope.defer(() => handOver(server, options));
     history.start(server);
     const { startJoin, retryJoin, lookups } = config.join;
@@ -205,11 +207,15 @@ function startRpc(
   });
 }
 
+const STARTING: Server["condition"] = { hasCaughtUp: false, knowsLeader: false };
+
 function authorizePeers(
   config: RuntimeConfig,
   { rpc, hub, security }: Pick<ServerComponents, "rpc" | "hub" | "security">,
+  getCondition: () => Server["condition"],
 ): Disposable {
   return enforcePeerAuthorization(rpc, {
+    getCondition,
     state: hub.state,
     aclsDenyByDefault: isAclDefaultDeny(config),
     usesSwarmCertificates: () =>

@@ -1,6 +1,6 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
 import type { ResourceRow } from "../resources.ts";
-import type { SnapshotOrigin } from "../snapshot-origin.ts";
+import type { AclHistory, RestoreUndo, SnapshotOrigin } from "../snapshot-origin.ts";
 import type { CodedError, CodedMessage, CodedOutcome, StoredCode } from "../stored-explanations.ts";
 import type { AutoscaleRecord } from "./autoscaling.ts";
 import type { CertificateRow } from "./certificates.ts";
@@ -55,8 +55,12 @@ export interface ClusterRow extends Row {
   readonly rejoinedAgents?: Readonly<Record<string, number>>;
   /** The credentials that a removed manager knows, and that the leader has yet to replace. */
   readonly exposed?: { readonly ca: boolean; readonly gossipKey: boolean };
-  /** The last snapshot of another cluster that was restored into this one. */
+  /** The last snapshot of another cluster that was restored before log version 12. */
   readonly origin?: SnapshotOrigin;
+  /** Set once a restore has replaced the ACLs. It takes precedence over `origin`. */
+  readonly aclHistory?: AclHistory;
+  /** Where the state is saved that the restore at `index` has replaced. */
+  readonly undo?: RestoreUndo & { readonly index: number };
   /** Volume locations of removed services, newest first. */
   readonly retainedBindings?: readonly RetainedVolumeBindings[];
   /**

@@ -233,6 +233,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Acl.Resolve": anyValidToken,
   "Acl.Write": aclWrite,
   "Acl.Delete": aclWrite,
+  "Acl.CheckPlan": requireGlobal("acl", "read"),
+  "Acl.ApplyPlan": aclWrite,
   "Acl.Replication": OPEN, // needs no token, as in Consul
   "Acl.Bootstrap": OPEN, // no token exists yet
   "Acl.Introduce": OPEN, // authenticated by a signed token
@@ -302,6 +304,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Operator.RaftAddPeer": operatorWrite,
   "Operator.RaftTransferLeader": operatorWrite,
   "Operator.Verify": operatorWrite,
+  "Snapshot.Settle": aclWrite,
   "Operator.AutopilotGetConfig": operatorRead,
   "Operator.AutopilotSetConfig": operatorWrite,
   "Operator.AutopilotHealth": operatorRead,

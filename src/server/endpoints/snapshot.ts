@@ -8,15 +8,16 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
-import { KvorumError, wrapError } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError, wrapError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
 import { toAsyncIterable, toPageStream } from "../../lib/util/page-stream.ts";
-import type { SnapshotOrigin } from "../../model/index.ts";
 import {
   createUpgradeRequiredError,
   getCaller,
+  getUuidError,
   KEPT_ACLS_NOTE,
   LOG_VERSION,
+  type RestoreReport,
   SAFE_TO_REPEAT,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
@@ -39,20 +40,19 @@ import {
   writeArchive,
 } from "../snapshot-archive/index.ts";
 import {
+  describeLineage,
   inspectSnapshot,
   type KeepOptions,
   measureSnapshot,
+  type SnapshotLineage,
   type StateSnapshot,
   type StateStore,
 } from "../state/index.ts";
 import { includeUpgradeHold } from "../upgrade/hold.ts";
 import { generateUuid } from "../uuid.ts";
-import {
-  chooseKeptAccess,
-  findCluster,
-  rejectWorkloads,
-} from "../workloads/endpoints/restore-access.ts";
+import { chooseKeptAccess, rejectWorkloads } from "../workloads/endpoints/restore-access.ts";
 import { describeRestoreLosses } from "../workloads/endpoints/restore-losses.ts";
+import { describeUndo } from "./restore-outcome.ts";
 
 interface SnapshotDeps {
   readonly context: ServerContext;
@@ -69,6 +69,8 @@ interface RestoreRequest {
   readonly restoresAcls?: boolean | undefined;
   /** Whether the replaced state is saved first. */
   readonly savesState: boolean;
+  /** The Raft term in which the request arrived. The restore is abandoned in any other. */
+  readonly term: number;
 }
 
 /** Saves and restores snapshots of the entire state. */
@@ -172,21 +174,37 @@ export class SnapshotEndpoint {
    * have restarted. A cancellation takes effect until the replication starts.
    */
   async restore(
-    { body, options, ...choices }: StreamingRpcMethods["Snapshot.Restore"]["request"],
+    request: StreamingRpcMethods["Snapshot.Restore"]["request"],
     cancel: CallCancellation,
-  ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
-    this.#context.access.checkSnapshots(options.token);
+  ): Promise<RestoreReport> {
+    const { access, platform, restoreAttempts } = this.#context;
+    access.checkSnapshots(request.options.token);
+    // The ID names a file and the new epoch.
+    const { id = generateUuid(platform.random) } = request;
+    if (getUuidError(id) !== undefined) throw new BadRequestError("The restore's ID is no UUID");
+    return restoreAttempts.run(id, () => this.#restoreUpload({ ...request, id }, cancel));
+  }
+
+  async #restoreUpload(
+    {
+      body,
+      options,
+      id,
+      ...choices
+    }: StreamingRpcMethods["Snapshot.Restore"]["request"] & { readonly id: string },
+    cancel: CallCancellation,
+  ): Promise<RestoreReport> {
+    const { access, raft } = this.#context;
+    const { term } = raft.status();
     await this.#reads.confirmLeadership();
-    const { platform, access } = this.#context;
     const tokenId = access.settings.enabled ? (access.tokens.token(options.token)?.id ?? "") : "";
-    const id = generateUuid(platform.random);
     await using archive = await this.#spool(body, id);
     const request = { caller: getCaller({ options }), onCancel: cancel.onCancel };
     return await this.#restores.run(request, async () => {
       if (cancel.fired) throw createCancelledError();
       // An earlier restore may have replaced the tokens.
       access.checkSnapshots(options.token);
-      const restore = { ...choices, id, tokenId, savesState: true };
+      const restore = { ...choices, id, tokenId, savesState: true, term };
       const report = await this.#restoreArchive(archive, restore, cancel);
       await this.#duties.started;
       return report;
@@ -197,8 +215,9 @@ export class SnapshotEndpoint {
   async restoreFile(path: string, cancel: CallCancellation): Promise<void> {
     const { files, random } = this.#context.platform;
     const id = generateUuid(random);
+    const { term } = this.#context.raft.status();
     await using archive = await this.#spool(readFileChunks(files, path), id);
-    await this.#restoreArchive(archive, { id, tokenId: "", savesState: false }, cancel);
+    await this.#restoreArchive(archive, { id, tokenId: "", savesState: false, term }, cancel);
   }
 
   async #spool(body: AsyncIterable<Uint8Array>, id: string): Promise<SnapshotArchive> {
@@ -210,22 +229,29 @@ export class SnapshotEndpoint {
 
   async #restoreArchive(
     archive: SnapshotArchive,
-    { id, tokenId, isUnprivileged, restoresAcls = false, savesState }: RestoreRequest,
+    { id, tokenId, isUnprivileged, restoresAcls = false, savesState, term }: RestoreRequest,
     cancel: CallCancellation,
-  ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
-    const { logger, quota, state, access } = this.#context;
+  ): Promise<RestoreReport> {
+    const { logger, quota, state, access, raft, settings } = this.#context;
+    // The restore's own work makes this server slow, which is no reason to replace it.
+    using _leadership = raft.deferHandover();
     if (isUnprivileged) rejectWorkloads(state.tables);
     checkStateFormat(archive.header);
     await this.#checkDiskSpace(archive.header);
     await checkSnapshotRestorable(this.#context, archive);
-    let origin: SnapshotOrigin | undefined;
+    const { index } = archive.header;
+    let lineage: SnapshotLineage = { clusterId: "", index, aclsEnabledAt: undefined };
     using _room = await this.#reserveRoom(archive, cancel, (tables) => {
+      this.#checkTerm(term);
       if (isUnprivileged) rejectWorkloads(tables);
-      const cluster = findCluster(tables.objects.rows);
-      origin ??= cluster && { clusterId: cluster.id, index: archive.header.index };
+      // Each call sees the rows of one chunk.
+      const { clusterId, aclsEnabledAt = lineage.aclsEnabledAt } = describeLineage(tables, index);
+      lineage = { clusterId: clusterId || lineage.clusterId, index, aclsEnabledAt };
     });
-    const keep = { tokenId, ...chooseKeptAccess(this.#context, origin, restoresAcls) };
-    const notes = keep.acls === "current" && access.settings.enabled ? [KEPT_ACLS_NOTE] : [];
+    const kept = chooseKeptAccess(this.#context, lineage, restoresAcls);
+    const hasAccessRules =
+      access.settings.enabled || state.workloads.view().cluster?.kubernetes !== undefined;
+    const notes = kept.acls === "current" && hasAccessRules ? [KEPT_ACLS_NOTE] : [];
     const converter = await createConverter(archive.header);
     logger.warn("Restoring a snapshot", {
       id: archive.header.id,
@@ -239,9 +265,12 @@ export class SnapshotEndpoint {
     await this.#context.restoreFence.holdClientsDuring(async () => {
       // A later snapshot would also contain the staged chunks.
       const path = savesState ? await this.#saveReplacedState(id) : undefined;
-      const replacesAcls = access.settings.enabled && keep.acls !== "current";
-      if (path !== undefined) notes.push(this.#describeUndo(path, replacesAcls));
-      await this.#replicate(id, includeUpgradeHold(this.#context, chunks), keep);
+      const hasReplacedAcls = hasAccessRules && kept.acls !== "current";
+      const undo =
+        path === undefined ? undefined : { node: settings.nodeName, path, hasReplacedAcls };
+      if (undo !== undefined) notes.push(describeUndo(undo));
+      const keep = { tokenId, ...kept, undo };
+      await this.#replicate({ id, term, keep }, includeUpgradeHold(this.#context, chunks));
     });
     logger.info("Snapshot restored", { id: archive.header.id });
     const losses = await new TimeSlicer(this.#context.platform.clock).drive(
@@ -265,9 +294,11 @@ export class SnapshotEndpoint {
     });
   }
 
-  #describeUndo(path: string, replacesAcls: boolean): string {
-    const command = `kvorum snapshot restore ${replacesAcls ? "-restore-acls " : ""}${path}`;
-    return `The replaced state is saved in a private file, so you may need sudo -E. To undo the restore, run on ${this.#context.settings.nodeName}: ${command}`;
+  /** Throws if leadership has changed, because the next leader may have ruled the restore out. */
+  #checkTerm(term: number): void {
+    const { raft, leadership } = this.#context;
+    if (raft.status().term !== term || !leadership.isLeader)
+      throw new KvorumError("not-leader", "The leader has changed");
   }
 
   /**
@@ -310,9 +341,8 @@ export class SnapshotEndpoint {
   }
 
   async #replicate(
-    id: string,
+    { id, term, keep }: Pick<RestoreRequest, "id" | "term"> & { readonly keep: KeepOptions },
     chunks: AsyncIterable<Uint8Array>,
-    keep: KeepOptions,
   ): Promise<void> {
     try {
       unwrapWriteOutcome(
@@ -339,6 +369,7 @@ export class SnapshotEndpoint {
         if (inFlight.length >= MAX_RESTORE_CHUNKS_IN_FLIGHT) await inFlight.shift();
       }
       await Promise.all(inFlight);
+      this.#checkTerm(term);
       const commit = propose(
         this.#context,
         "restore",

@@ -44,6 +44,7 @@ import { bootstrapAcl } from "./acl/bootstrap.ts";
 import { createMissingBuiltInPolicies } from "./acl/built-in-policies.ts";
 import { explainAccess } from "./acl/explain.ts";
 import { login, logout } from "./acl/login.ts";
+import { applyAclPlan, checkAclPlan } from "./acl/plan.ts";
 import { addressToPrimary, shouldForwardToPrimary } from "./acl/primary.ts";
 import { deleteAcl, writeAcl } from "./acl/table.ts";
 import {
@@ -66,6 +67,7 @@ import {
 } from "./operator.ts";
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
+import { settleRestore } from "./restore-outcome.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
 
@@ -177,6 +179,9 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
       ? (replicator.primary?.call("Acl.Delete", addressToPrimary(request)) ??
         deleteAcl(context, origin, request))
       : deleteAcl(context, origin, request),
+  "Acl.CheckPlan": ({ context }, request) => checkAclPlan(context, request),
+  "Acl.ApplyPlan": ({ context, replicator }, request, origin) =>
+    applyAclPlan(context, origin, request, replicator.primary),
   "Acl.Explain": ({ context }, request) => explainAccess(context, request),
   "Acl.Replication": ({ replicator }) => replicator.status,
   "Acl.Bootstrap": async ({ context, replicator }, request, origin) =>
@@ -209,6 +214,7 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "Operator.RaftRemovePeer": ({ context }, request) => removePeer(context, request),
   "Operator.RaftAddPeer": ({ context }, request) => addPeer(context, request),
   "Operator.RaftTransferLeader": ({ context }, request) => transferLeader(context, request),
+  "Snapshot.Settle": ({ context }, request) => settleRestore(context, request),
   "Operator.Verify": ({ verification }) => verification.verifyOnRequest(),
   "Operator.AutopilotGetConfig": ({ autopilot }) => autopilot.config(),
   "Operator.AutopilotSetConfig": ({ context }, request, origin) =>

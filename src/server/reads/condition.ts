@@ -53,10 +53,9 @@ export class LiveServerCondition implements ServerCondition {
     return this.isLeader || this.#context.leadership.view.leader !== undefined;
   }
 
-  /** The largest safe integer if this server has never heard from a leader. */
+  /** The age of the data, or the largest safe integer if it has not been current since the start. */
   get lastContactMs(): number {
-    if (this.isLeader) return 0;
-    return Math.floor(this.#context.raft.status().lastContactMs ?? Number.MAX_SAFE_INTEGER);
+    return Math.floor(this.#context.raft.dataAgeMs ?? Number.MAX_SAFE_INTEGER);
   }
 
   get holdsLease(): boolean {

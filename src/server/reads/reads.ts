@@ -322,6 +322,13 @@ export class ReadRouter {
     }
   }
 
+  /** Returns an upper bound on the age of the data, for a server that has just started. */
+  #getLastWriteAgeMs(): number {
+    const { state, platform } = this.#context;
+    if (state.lastWriteMs === 0) return 0;
+    return Math.max(0, Math.floor(platform.clock.wall() - state.lastWriteMs));
+  }
+
   /**
    * Builds the response to a read. Consecutive identical responses share one object, so the
    * response is serialized only once when a change wakes many blocking queries.
@@ -330,7 +337,8 @@ export class ReadRouter {
     const { state } = this.#context;
     const { value, filteredByAcls } = result;
     const { lastContactMs: contactMs, knowsLeader: knownLeader } = this.condition;
-    const lastContactMs = contactMs === Number.MAX_SAFE_INTEGER ? 0 : contactMs;
+    const lastContactMs =
+      contactMs === Number.MAX_SAFE_INTEGER ? this.#getLastWriteAgeMs() : contactMs;
     const index = getReportedIndex(result);
     const dataIndex = getDataIndex(state, result);
     const epoch = state.epoch || undefined;

@@ -22,7 +22,12 @@ export { extendLogHash } from "./log-hash.ts";
 export { PageScan } from "./page-scan.ts";
 export { leavesReceipt, SkippedWrite } from "./receipts/table.ts";
 export { REPLAY_RULES } from "./replay-rules.ts";
-export { isOwnPast } from "./restore/acls.ts";
+export {
+  describeLineage,
+  doAclsDescendFrom,
+  findCluster,
+  type SnapshotLineage,
+} from "./restore/acl-history.ts";
 export { getRestoreIndex, isIndexDiscarded } from "./restore/discarded-indexes.ts";
 export type { KeepOptions } from "./restore/step.ts";
 export { createUpgradeHold } from "./restore/upgrade-hold.ts";

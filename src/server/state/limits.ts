@@ -71,5 +71,8 @@ export const MAX_CHANGE_LOG_BYTES = 16 * 1024 * 1024;
 /** Maximum number of services that are remembered as lost. The oldest loss is forgotten first. */
 export const MAX_LOST_SERVICES = 1_024;
 
+/** The ACLs remember the states that they descend from through this many replacements. */
+export const MAX_ACL_ANCESTORS = 32;
+
 /** An agent that has missed more restores than this needs a leader for its next read. */
 export const MAX_EARLIER_EPOCHS = 8;

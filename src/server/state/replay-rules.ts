@@ -52,4 +52,9 @@ export const REPLAY_RULES = {
   attribution: 11,
   /** Maintenance has its own table, from which the checks follow. */
   storedMaintenance: 12,
+  /**
+   * A restore records from which states the ACLs descend, keeps Kubernetes' access with them, and
+   * never reopens their bootstrap.
+   */
+  aclHistory: 12,
 } as const;

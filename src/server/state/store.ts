@@ -192,6 +192,11 @@ export class StateStore implements TableReadContext {
     return this.#recordedVersion < REPLAY_RULES.runningHash ? undefined : this.#logHash;
   }
 
+  /** The leader's time of the last command, in Unix milliseconds, or 0 if it is not known. */
+  get lastWriteMs(): number {
+    return this.#lastWriteMs;
+  }
+
   /** The ID of the restore in progress, if any. */
   get restoring(): string | undefined {
     return this.#staging?.id;
@@ -465,7 +470,7 @@ export class StateStore implements TableReadContext {
     const { tables, epoch, index, raftIndex, restoredIndex } = next;
     let delays: readonly LockDelay[] = [];
     if (replaced !== undefined) {
-      const { state, timeMs, tokenId, acls, origin } = replaced;
+      const { state, timeMs, tokenId, acls, origin, undo } = replaced;
       yield* applyRestoreRules({
         current: state.tables,
         restored: tables,
@@ -474,6 +479,8 @@ export class StateStore implements TableReadContext {
         callerTokenId: tokenId,
         acls,
         origin,
+        undo,
+        snapshotIndex: restoredIndex ?? 0,
         logVersion: this.clusterVersion,
       });
       const lost = yield* listLocksLostInRestore(state.tables, tables);

@@ -85,16 +85,11 @@ describe("acl apply [slow]", () => {
     return (await json("POST acl/login", { AuthMethod: "ci", BearerToken })).SecretID;
   }
 
-  /** Starts a proxy that loses the response to one write, or runs `interfere` before that write. */
-  async function startProxy(
-    t: TestContext,
-    position: number,
-    interfere?: () => Promise<unknown>,
-  ): Promise<string> {
-    let writes = 0;
+  /** Starts a proxy that loses the response to a commit, or runs `interfere` before it. */
+  async function startProxy(t: TestContext, interfere?: () => Promise<unknown>): Promise<string> {
     const proxy = createServer(async (request, response) => {
       const { method = "", url = "", headers } = request;
-      const isChosen = ["PUT", "DELETE"].includes(method) && writes++ === position;
+      const isChosen = url === "/v1/acl/apply";
       if (isChosen) await interfere?.();
       const upstream = await fetch(`http://${agent.httpAddress}${url}`, {
         method,
@@ -229,7 +224,11 @@ describe("acl apply [slow]", () => {
       ["z.yaml", formatBindingRule("", "none"), /no file defines the role none/],
       ["z.yaml", formatBindingRule("value.project =="), /Selector is invalid/],
       ["z.yaml", formatBindingRule("", `$\{value.team}`), /invalid BindName/],
-      ["z.yaml", formatBindingRule("").replace("ci", "cd"), /auth method does not exist/],
+      [
+        "z.yaml",
+        formatBindingRule("").replace("ci", "cd"),
+        /cannot find auth method with name "cd"/,
+      ],
       ["z.yaml", formatBindingRule("").replace("selector: '',", ""), /value for "selector"/],
       ["z.json", '{"roles": ', /z\.json/],
     ];
@@ -264,67 +263,59 @@ describe("acl apply [slow]", () => {
     const files = { "admin.hcl": MANAGE, "r.yaml": "roles: { shop: { policies: [admin] } }" };
     await succeed({ ...files, "ci.yaml": formatBindingRule("") });
     const token = await logIn();
-    await assertRefused(
-      /binding-rule ci\/deploy, because you would lose/,
-      files,
-      "-yes -prune",
-      token,
-    );
+    await assertRefused(/you would lose acl:write or the login/, files, "-yes -prune", token);
     const renamed = formatBindingRule("").replace("deploy", "apply");
     await succeed({ ...files, "ci.yaml": renamed }, "-yes -prune", token);
   });
 
-  it("finishes after an interruption at any write, while it moves the caller's access", async (t) => {
+  it("changes all objects at one index, even if it moves the caller's access", async (t) => {
     const from = {
       "a.hcl": MANAGE,
       "old.hcl": READ_SHOP,
-      "r.yaml": "roles: { shop: { policies: [a] } }",
+      "r.yaml": "roles: { shop: { policies: [a, old] } }",
     };
     const to = {
       "a.hcl": READ_SHOP,
       "b.hcl": MANAGE,
       "r.yaml": `roles: { shop: { policies: [a, b] } }${formatBindingRule("")}`,
     };
-    for (let position = 0; position < 5; position++) {
-      await succeed(from, "-yes -prune");
-      const token = await createToken({ Roles: [{ Name: "shop" }] });
-      const { code, err } = await apply(to, "-yes -prune", token, await startProxy(t, position));
-      assert.equal(code, 1);
-      assert.match(err, new RegExp(`stopped after ${position} of 5 changes. Run it again`));
-      await succeed(to, "-yes -prune", token);
-      await succeed(to, "-check -prune", token);
-    }
+    await succeed(from, "-yes -prune");
+    const { SecretID: token, AccessorID } = await json("PUT acl/token", {
+      Roles: [{ Name: "shop" }],
+      Policies: [{ Name: "old" }],
+    });
+    assert.equal((await apply(to, "-yes -prune -force", token, await startProxy(t))).code, 1);
+    await succeed(to, "-check -prune", token);
+    const rows = [...(await listAll()).flat(), await json(`GET acl/token/${AccessorID}`)];
+    const changed = rows.filter(({ Name = "" }) => !/global/.test(Name));
+    assert.equal(changed.length, 5);
+    assert.equal(new Set(changed.map(({ ModifyIndex }) => ModifyIndex)).size, 1);
   });
 
-  it("creates no role after one of many concurrent policies has failed", async (t) => {
-    const names = Array.from({ length: 40 }, (_, at) => `p${at}`);
-    const files = {
-      ...Object.fromEntries(names.map((name) => [`${name}.hcl`, READ_SHOP])),
-      "r.yaml": `roles: { r: { policies: [${names.join(", ")}] } }`,
-    };
-    const { code, err } = await apply(files, "-yes", ROOT, await startProxy(t, 3));
-    assert.equal(code, 1);
-    const [policies, roles] = await listAll();
-    // The two built-in policies and the one whose response was lost are not counted.
-    assert.match(err, new RegExp(`stopped after ${policies.length - 3} of 41 changes`));
-    assert.deepEqual(roles, []);
-    await succeed(files);
-    await succeed(files, "-check");
-  });
-
-  it("overwrites and deletes nothing that has changed since it was read", async (t) => {
+  it("applies nothing if an object has changed since it was read", async (t) => {
     const { ID } = await json("PUT acl/policy", { Name: "a" });
     for (const [at, files] of [{ "a.hcl": MANAGE }, { "r.yaml": "roles: { r: {} }" }].entries()) {
       const edit = () => json(`PUT acl/policy/${ID}`, { Name: "a", Description: `edit ${at}` });
-      const { code, err } = await apply(
-        files as Files,
-        "-yes -prune",
-        ROOT,
-        await startProxy(t, at, edit),
-      );
+      const all = { ...files, "new.hcl": READ_SHOP } as Files;
+      const { code, err } = await apply(all, "-yes -prune", ROOT, await startProxy(t, edit));
       assert.equal(code, 2, err);
       assert.equal((await json(`GET acl/policy/${ID}`)).Description, `edit ${at}`);
+      assert.equal((await send("GET acl/policy/name/new")).status, 403);
     }
+  });
+
+  it("refuses an invalid, misspelled or oversized plan over HTTP", async () => {
+    const valid = { Kind: "policy", Object: { Name: "a" } };
+    const stored = await listAll();
+    for (const [status, changes] of [
+      [400, [valid, { Kind: "role", Object: { Name: "r", Policies: [{ Name: "b" }] } }]],
+      [400, [valid, { Kind: "policy", Delete: "00000000-0000-0000-0000-000000000001" }]],
+      [400, [{ ...valid, Index: 7 }]],
+      [400, [{ Kind: "token", Object: {} }]],
+      [413, Array(4_097).fill(valid)],
+    ] as const)
+      assert.equal((await send("PUT acl/apply", changes)).status, status);
+    assert.deepEqual(await listAll(), stored);
   });
 
   it("checks with acl:read, but applies nothing", async () => {

@@ -1,5 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { writeJson } from "../../../lib/util/json.ts";
+import { formatUuid } from "../../../lib/util/uuid.ts";
 import {
   DEFAULT_READ_OPTIONS,
   RESTORE_NOTES_HEADER,
@@ -16,6 +17,7 @@ import {
   jsonResponse,
 } from "../responses/route-response.ts";
 import { queryParam, type Route, type RouteContext } from "../route.ts";
+import { recoverRestoreOutcome } from "./restore-outcome.ts";
 
 const DC = queryParam("dc", "text", "The target datacenter. Defaults to the agent's datacenter");
 
@@ -70,22 +72,28 @@ export const snapshotRoutes: readonly Route[] = [
     },
     responses: {
       200: "The snapshot was restored. `Warnings` lists any stopped workloads, forgotten volumes and skipped Consul records",
-      500: "The archive is corrupt or is not a snapshot; the state is unchanged",
+      500: "The archive is corrupt, or the restore was interrupted. The state is unchanged, unless `X-Kvorum-Outcome` is `unknown`",
     },
     async handle(call, context) {
       if (call.query.has("stale"))
         throw new KvorumError("internal", "stale not allowed for restore");
-      const report = await context.backend.restoreSnapshot(
-        {
-          options: parseWriteOptions(call, context),
-          body: call.stream,
-          ...(["", "true"].includes(call.query.all("restore-acls")[0] ?? "false") && {
-            restoresAcls: true,
-          }),
-          ...(await describeCaller(call, context)),
-        },
-        call.onGone,
-      );
+      const attempt = {
+        id: formatUuid(context.platform.random.bytes(16)),
+        options: parseWriteOptions(call, context),
+      };
+      const report = await context.backend
+        .restoreSnapshot(
+          {
+            ...attempt,
+            body: call.stream,
+            ...(["", "true"].includes(call.query.all("restore-acls")[0] ?? "false") && {
+              restoresAcls: true,
+            }),
+            ...(await describeCaller(call, context)),
+          },
+          call.onGone,
+        )
+        .catch((error: unknown) => recoverRestoreOutcome(context, attempt, error));
       const { warnings = [], notes = [] } = report ?? {};
       // The notes are in a header, because Consul's clients expect no body.
       const headers =

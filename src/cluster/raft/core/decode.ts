@@ -35,6 +35,7 @@ export function decodeRaftMessage(raw: unknown): WireMessage {
       expectUint(message, "sent");
       expectUint(message, "read");
       expectUint(message, "silentMs");
+      if (message["leaderCommit"] !== undefined) expectUint(message, "leaderCommit");
       if (message["lowDisks"] !== undefined) checkServerIds(message, "lowDisks");
       break;
     case "heartbeat-ok":

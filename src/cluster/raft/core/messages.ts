@@ -96,6 +96,8 @@ export interface Heartbeat {
   readonly silentMs: number;
   /** Set by the driver to the servers whose disks lack room for a snapshot. The core ignores it. */
   readonly lowDisks?: readonly NodeId[];
+  /** Set by the driver to the leader's commit index, if it exceeds `commit`. The core ignores it. */
+  readonly leaderCommit?: LogIndex;
 }
 
 export interface HeartbeatResponse {

@@ -1,14 +1,17 @@
 import type { PeerAuthorizer, RpcPeer, RpcTransport } from "../../../cluster/rpc/index.ts";
 import { assertNever } from "../../../lib/util/assert.ts";
 import { type MaybeAsync, toAwaitable } from "../../../lib/util/async/maybe-async.ts";
-import { KvorumError } from "../../../lib/util/errors.ts";
-import type {
-  MethodName,
-  MethodRequest,
-  MethodResponse,
-  RpcBackend,
+import { KvorumError, NoLeaderError } from "../../../lib/util/errors.ts";
+import {
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  type ReadOptions,
+  RPC_METHODS,
+  type RpcBackend,
 } from "../../../model/index.ts";
 import { type ClusterRow, EMPTY_ASSIGNMENTS } from "../../../model/workload/index.ts";
+import type { Server } from "../../../server/index.ts";
 import { type StateStore, WatchSet } from "../../../server/state/index.ts";
 import { isCertificateRevoked } from "../certificates/certificate-signer.ts";
 import {
@@ -30,6 +33,7 @@ export interface PeerAuthorizerOptions {
    * name is the peer's agent ID.
    */
   readonly usesSwarmCertificates: () => boolean;
+  readonly getCondition: () => Server["condition"];
 }
 
 /** Enforces node roles and removals on a server's RPC port until the result is disposed. */
@@ -80,6 +84,7 @@ class SwarmPeerGuard implements PeerAuthorizer {
         // The leader checks the admission of a rejoined node against its up-to-date state.
         const isRejoining = method === "Swarm.Admit" && this.getRevocation(peer) === "reissued";
         if (!isRejoining) this.#rejectRemoved(peer);
+        if (RPC_METHODS[method].by !== "asked") this.#requireKnownRemovals(peer, request);
         const rule: (request: MethodRequest<typeof method>) => PeerAuthorizationRule =
           PEER_AUTHORIZATION_RULES[method];
         return this.#enforce(rule(request), peer, () => backend.call(method, request, onCancel));
@@ -118,6 +123,19 @@ class SwarmPeerGuard implements PeerAuthorizer {
   }
 
   /**
+   * Makes the caller try again while this server replays its log, which may remove that caller.
+   * Without a leader the replay cannot go on, so a stale read then gets the data that is there.
+   */
+  #requireKnownRemovals({ certificate }: RpcPeer, request: object): void {
+    const { getCondition, usesSwarmCertificates } = this.#options;
+    const condition = getCondition();
+    if (condition.hasCaughtUp || certificate === undefined || !usesSwarmCertificates()) return;
+    const { options } = request as { readonly options?: Partial<ReadOptions> };
+    if (options?.consistency === "stale" && !condition.knowsLeader) return;
+    throw new NoLeaderError();
+  }
+
+  /**
    * Returns the response that tells a node that it was removed, or `undefined` if the method has no
    * such response.
    */
@@ -134,6 +152,7 @@ class SwarmPeerGuard implements PeerAuthorizer {
 
   async #enforceOnStream<T>(peer: RpcPeer, run: () => Promise<T>): Promise<T> {
     this.#rejectRemoved(peer);
+    this.#requireKnownRemovals(peer, {});
     return toAwaitable(this.#enforce(createAdminOnlyRule(), peer, run));
   }
 

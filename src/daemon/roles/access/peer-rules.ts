@@ -134,6 +134,8 @@ export const PEER_AUTHORIZATION_RULES: {
   "Acl.Read": createAdminOnlyRule,
   "Acl.Write": createAdminOnlyRule,
   "Acl.Delete": createAdminOnlyRule,
+  "Acl.CheckPlan": createAdminOnlyRule,
+  "Acl.ApplyPlan": createAdminOnlyRule,
   "Acl.Bootstrap": managers,
   "Acl.Introduce": managers,
 
@@ -258,5 +260,6 @@ export const PEER_AUTHORIZATION_RULES: {
   "Operator.RaftAddPeer": createAdminOnlyRule,
   "Operator.RaftTransferLeader": createAdminOnlyRule,
   "Operator.Verify": createAdminOnlyRule,
+  "Snapshot.Settle": createAdminOnlyRule,
   "Operator.AutopilotSetConfig": createAdminOnlyRule,
 };

@@ -24,7 +24,7 @@ export function validateAclPermissions(
 }
 
 /** Validates and deduplicates the grants that refer to no stored row. */
-export function checkIdentities(
+function checkIdentities(
   input: Omit<AclPermissionsInput, "policies">,
   owner: "token" | "role",
   isLocal: boolean,

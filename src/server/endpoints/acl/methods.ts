@@ -12,7 +12,7 @@ import { interpolateVariables } from "../../access/interpolate.ts";
 import type { AuthMethodService, AuthMethodSettings } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
 import { generateUuid } from "../../uuid.ts";
-import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
+import { type AclPut, deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
 const METHOD_NAME = /^[A-Za-z0-9\-_]{1,128}$/;
 const TYPES = ["jwt", "kubernetes"] as const;
@@ -76,14 +76,10 @@ export async function deleteAuthMethod(
 }
 
 /**
- * Creates or updates a binding rule. Validates in Consul's order and throws an error with code
- * `internal` with Consul's messages.
+ * Returns the change that creates or updates a binding rule. Validates in Consul's order and throws
+ * an error with code `internal` with Consul's messages.
  */
-export async function writeBindingRule(
-  context: ServerContext,
-  origin: WriteOrigin,
-  input: BindingRuleInput,
-): Promise<AclQueryResult> {
+export function buildBindingRuleChange(context: ServerContext, input: BindingRuleInput): AclPut {
   const { acl } = context.state;
   if (input.id !== "" && !isUuid(input.id)) rejectAclRequest("Binding Rule ID invalid UUID");
   const found =
@@ -105,17 +101,13 @@ export async function writeBindingRule(
     bindType,
     id: found?.id ?? generateUuid(context.platform.random),
   };
-  return writeAclRow(context, origin, {
-    table: "aclBindingRules",
-    seen: found?.modifyIndex ?? 0,
-    put,
-  });
+  return { table: "aclBindingRules", seen: found?.modifyIndex ?? 0, put };
 }
 
 type Binding = Pick<BindingRuleInput, "selector" | "bindType" | "bindName" | "bindVariable">;
 
 /** Validates a binding rule against its auth method, and returns its type. */
-export function checkBindingRule(
+function checkBindingRule(
   input: Binding,
   method: AuthMethodSettings,
   logins: AuthMethodService,

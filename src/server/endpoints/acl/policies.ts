@@ -7,8 +7,8 @@ import {
 } from "../../../model/acl/index.ts";
 import type {
   AclChange,
+  AclPlanTable,
   AclPolicyRow,
-  AclQueryResult,
   AclRoleInput,
   RowInput,
   WriteOrigin,
@@ -17,7 +17,7 @@ import type { ServerContext } from "../../context.ts";
 import { generateUuid } from "../../uuid.ts";
 import { BUILT_IN_POLICIES } from "./built-in-policies.ts";
 import { validateAclPermissions } from "./grants.ts";
-import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
+import { type AclPut, deleteAclRow, isUuid, rejectAclRequest } from "./write.ts";
 
 /** Matches a valid policy name, which has up to 128 characters and at most one slash. */
 const POLICY_NAME = /^(?=.{1,128}$)[\w-]+(\/[\w-]*)?$/;
@@ -27,15 +27,14 @@ const ROLE_NAME = /^[A-Za-z0-9\-_]{1,256}$/;
 const getQueue = memoizeByObject((clock: Clock) => new InputQueue(clock));
 
 /**
- * Creates or updates a policy. Validates in Consul's order and throws an error with code `internal`
- * with Consul's messages.
+ * Returns the change that creates or updates a policy. Validates in Consul's order and throws an
+ * error with code `internal` with Consul's messages.
  */
-export async function writePolicy(
+export async function buildPolicyChange(
   context: ServerContext,
-  origin: WriteOrigin,
   policy: RowInput<AclPolicyRow>,
   caller: string,
-): Promise<AclQueryResult> {
+): Promise<AclPut> {
   const { acl } = context.state;
   validateAndFindExisting(context, "aclPolicies", policy);
   const builtIn = BUILT_IN_POLICIES.get(policy.id);
@@ -53,18 +52,10 @@ export async function writePolicy(
   // Another write may have changed the policy or taken its name in the meantime.
   const found = validateAndFindExisting(context, "aclPolicies", policy);
   const id = found?.id ?? generateUuid(context.platform.random);
-  return writeAclRow(context, origin, {
-    table: "aclPolicies",
-    seen: found?.modifyIndex ?? 0,
-    put: { ...policy, id },
-  });
+  return { table: "aclPolicies", seen: found?.modifyIndex ?? 0, put: { ...policy, id } };
 }
 
-export async function writeRole(
-  context: ServerContext,
-  origin: WriteOrigin,
-  role: AclRoleInput,
-): Promise<AclQueryResult> {
+export function buildRoleChange(context: ServerContext, role: AclRoleInput): AclPut {
   const found = validateAndFindExisting(context, "aclRoles", role);
   const grants = validateAclPermissions(context.state, role, "role", false);
   const put = {
@@ -73,7 +64,7 @@ export async function writeRole(
     description: role.description,
     ...grants,
   };
-  return writeAclRow(context, origin, { table: "aclRoles", seen: found?.modifyIndex ?? 0, put });
+  return { table: "aclRoles", seen: found?.modifyIndex ?? 0, put };
 }
 
 /** Deletes a policy and all links to it. */
@@ -82,10 +73,30 @@ export async function deletePolicy(
   origin: WriteOrigin,
   id: string,
 ): Promise<void> {
+  rejectBuiltInDeletion(id);
+  await deleteLinked(context, origin, "aclPolicies", id);
+}
+
+function rejectBuiltInDeletion(id: string): void {
   const builtIn = BUILT_IN_POLICIES.get(id);
   if (builtIn !== undefined)
     rejectAclRequest(`Delete operation not permitted on the builtin ${builtIn.name} policy`);
-  await deleteLinked(context, origin, "aclPolicies", id);
+}
+
+/** Returns the changes that delete a row and up to `limit` of its links from each table. */
+export function listDeletionChanges(
+  context: ServerContext,
+  table: AclPlanTable,
+  id: string,
+  limit: number,
+): readonly AclChange[] {
+  const row = context.state.acl.get(table, id).value;
+  if (row === undefined) return [];
+  const deletion = { table, seen: row.modifyIndex, delete: row.id };
+  if (table === "aclBindingRules") return [deletion];
+  if (table === "aclPolicies") rejectBuiltInDeletion(row.id);
+  const group = table === "aclPolicies" ? "policy" : "role";
+  return [...listUnlinkChanges(context, group, row.id, limit), deletion];
 }
 
 /** Deletes a role and all links to it. */
@@ -143,7 +154,7 @@ function listUnlinkChanges(
 }
 
 /** Throws an error with code `internal` with Consul's message if a name is invalid. */
-export function checkAclName(table: "aclPolicies" | "aclRoles", name: string): void {
+function checkAclName(table: "aclPolicies" | "aclRoles", name: string): void {
   const [kind, valid] = table === "aclPolicies" ? ["Policy", POLICY_NAME] : ["Role", ROLE_NAME];
   if (name === "") rejectAclRequest(`Invalid ${kind}: no Name is set`);
   if (!valid.test(name))
@@ -153,7 +164,7 @@ export function checkAclName(table: "aclPolicies" | "aclRoles", name: string): v
 }
 
 /** Throws like `checkAclName` if only a built-in policy may have the name. */
-export function checkUnreservedName(name: string): void {
+function checkUnreservedName(name: string): void {
   if (name.startsWith(RESERVED_PREFIX))
     rejectAclRequest(`Invalid Policy: names that start with "${RESERVED_PREFIX}" are reserved`);
 }

@@ -7,8 +7,8 @@ import {
   type WriteOrigin,
 } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
-import { deleteAuthMethod, writeAuthMethod, writeBindingRule } from "./methods.ts";
-import { deletePolicy, deleteRole, writePolicy, writeRole } from "./policies.ts";
+import { buildBindingRuleChange, deleteAuthMethod, writeAuthMethod } from "./methods.ts";
+import { buildPolicyChange, buildRoleChange, deletePolicy, deleteRole } from "./policies.ts";
 import { ACL_TABLE_DISPLAY_NAMES, checkAclId } from "./read.ts";
 import {
   cloneLegacyToken,
@@ -17,7 +17,7 @@ import {
   writeLegacyToken,
   writeToken,
 } from "./tokens.ts";
-import { checkExpectedIndex, deleteAclRow } from "./write.ts";
+import { checkExpectedIndex, deleteAclRow, writeAclRow } from "./write.ts";
 
 /** Longer rules are parsed in a time slice, so that many at once do not add up to a stall. */
 const MAX_INLINE_RULE_CHARS = 1024;
@@ -38,13 +38,17 @@ export async function writeAcl(
       return cloneToken(context, origin, input.accessorId, input.description);
     case "policy":
       await waitToParse(context, input.policy.rules);
-      return writePolicy(context, origin, input.policy, options.token);
+      return writeAclRow(
+        context,
+        origin,
+        await buildPolicyChange(context, input.policy, options.token),
+      );
     case "role":
-      return writeRole(context, origin, input.role);
+      return writeAclRow(context, origin, buildRoleChange(context, input.role));
     case "method":
       return writeAuthMethod(context, origin, input.method);
     case "rule":
-      return writeBindingRule(context, origin, input.rule);
+      return writeAclRow(context, origin, buildBindingRuleChange(context, input.rule));
     case "legacy":
       await waitToParse(context, input.token.rules);
       return writeLegacyToken(context, origin, input.token, options.token);

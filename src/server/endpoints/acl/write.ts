@@ -90,11 +90,13 @@ export async function writeAclInBatches(
   }
 }
 
+export type AclPut = Extract<AclChange, { readonly put: unknown }>;
+
 /** Writes one row and returns it as stored. */
 export async function writeAclRow(
   context: ServerContext,
   origin: WriteOrigin,
-  change: Extract<AclChange, { readonly put: unknown }>,
+  change: AclPut,
 ): Promise<AclQueryResult> {
   const subject = { table: change.table, id: change.put.id };
   checkExpectedIndex(origin, change.seen);

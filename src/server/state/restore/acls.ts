@@ -1,10 +1,10 @@
-// Going back in time must grant nothing, so a restore of the cluster's own past keeps its ACLs.
+// Going back in time must grant nothing, so a restore keeps the ACLs that descend from its own.
 
-import type { SnapshotOrigin } from "../../../model/index.ts";
 import { ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
-import type { ObjectRows } from "../objects/table.ts";
+import { REPLAY_RULES } from "../replay-rules.ts";
 import type { Steps } from "../steps.ts";
 import { WATCH_TOPICS } from "../topics.ts";
+import { keepKubernetesAccess } from "../workloads/restore/kubernetes-access.ts";
 import { copyCurrentRows, putRow, type Restore, removeBackupRows } from "./context.ts";
 
 const ACL_TABLES = [
@@ -15,25 +15,13 @@ const ACL_TABLES = [
   "aclTokens",
 ] as const;
 
-/**
- * Reports whether a snapshot is from a cluster's own past. A cluster that was built from another's
- * snapshot has inherited that one's past, up to the snapshot's index.
- */
-export function isOwnPast(
-  cluster: ObjectRows["clusters"] | undefined,
-  snapshot: SnapshotOrigin,
-): boolean {
-  if (cluster?.id === snapshot.clusterId) return true;
-  return (
-    cluster?.origin?.clusterId === snapshot.clusterId && snapshot.index <= cluster.origin.index
-  );
-}
-
 /** Applies `Restore.acls`, after the other rules have merged the tables. */
 export function* applyAclChoice(restore: Restore): Steps {
-  if (restore.acls === undefined) return;
+  const hasAclHistory = restore.logVersion >= REPLAY_RULES.aclHistory;
+  if (restore.acls === undefined && !hasAclHistory) return;
   if (restore.acls === "current") yield* keepCurrentAcls(restore);
   else keepCallerInCharge(restore);
+  if (restore.acls === "current" && hasAclHistory) yield* keepKubernetesAccess(restore);
   // Otherwise, a backup from before the bootstrap would let any caller run `acl bootstrap`.
   const bootstrapIndex = restore.current.indexes.rows.get(WATCH_TOPICS.aclBootstrap);
   if (bootstrapIndex !== undefined)

@@ -14,6 +14,8 @@ export interface RestoreOptions extends Omit<KeepOptions, "tokenId"> {
   readonly restored: StateTables;
   /** Index at which the restore takes effect. */
   readonly index: number;
+  /** The last index that the backup includes. */
+  readonly snapshotIndex: number;
   /** The leader's time at the restore, in Unix milliseconds. Known from log version 7. */
   readonly timeMs?: number;
   /** Accessor ID of the caller's token, or empty. Before log version 2, it is `undefined`. */

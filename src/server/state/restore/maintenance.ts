@@ -1,6 +1,11 @@
-import { isMaintenanceMode, type MaintenanceDecision } from "../../../model/index.ts";
+import {
+  isMaintenanceMode,
+  type MaintenanceDecision,
+  SERF_CHECK_ID,
+} from "../../../model/index.ts";
 import { REPLAY_RULES } from "../replay-rules.ts";
 import type { Steps } from "../steps.ts";
+import { findCheck } from "../tables/checks.ts";
 import { buildCompoundKeyPrefix } from "../tables/keys.ts";
 import { hasMaintenanceTarget, showMaintenance } from "../tables/maintenance.ts";
 import {
@@ -10,7 +15,7 @@ import {
   putMaintenance,
   removeMaintenance,
 } from "../tables/maintenance-rows.ts";
-import { findNode } from "../tables/nodes.ts";
+import { deleteNode, findNode } from "../tables/nodes.ts";
 import type { StateTables } from "../tables/tables.ts";
 import { WriteTx } from "../tx.ts";
 import { NO_STAMP } from "../write-stamp.ts";
@@ -34,6 +39,7 @@ export function* keepMaintenance(restore: Restore): Steps {
     if (decision.isFromBackup !== true) putMaintenance(tx, { ...decision, index });
     yield 1;
   }
+  yield* deleteEarlierIdentities(tx, current);
   const checks = restored.checks.by.trouble.valuesUnder(buildCompoundKeyPrefix("critical"));
   for (const check of checks.filter(isMaintenanceMode)) {
     showMaintenance(tx, check);
@@ -44,6 +50,30 @@ export function* keepMaintenance(restore: Restore): Steps {
     yield 1;
   }
   yield* tx.runDeferred();
+}
+
+/**
+ * Deletes the entries that a machine in maintenance had under an earlier name. Its instances would
+ * get traffic there until the leader finds that no member has that name.
+ */
+function* deleteEarlierIdentities(tx: WriteTx, current: StateTables): Steps {
+  const active = current.maintenance.rows.valuesUnder("").filter(({ isActive }) => isActive);
+  const ids = new Set(active.map(({ nodeId }) => nodeId));
+  const addresses = new Set(active.map(({ node }) => findNode(current, node)?.address));
+  for (const { node, id, address } of active.length > 0
+    ? tx.tables.nodes.rows.valuesUnder("")
+    : []) {
+    const isSameMachine = (id !== "" && ids.has(id)) || addresses.has(address);
+    const isEarlierName =
+      isSameMachine &&
+      findNode(current, node) === undefined &&
+      listNodeMaintenance(current, node).length === 0 &&
+      findCheck(tx.tables, node, SERF_CHECK_ID) !== undefined;
+    yield 1;
+    if (!isEarlierName) continue;
+    for (const decision of listNodeMaintenance(tx.tables, node)) removeMaintenance(tx, decision);
+    yield* deleteNode(tx, node);
+  }
 }
 
 function listDecisions(tables: StateTables, index: number): readonly MaintenanceDecision[] {

@@ -76,7 +76,7 @@ const STORE_RULES: Readonly<Record<StoreTableName, "backup" | Merge>> = {
 
 /** The rules run in this order, so a merge function can read the restored tables above its own. */
 export const OBJECT_RULES: { readonly [T in ObjectTableName]: ObjectRule<ObjectRows[T]> } = {
-  // `acls.ts` overrides the rules of the ACL tables if the backup is from the cluster's own past.
+  // `acls.ts` overrides the rules of the ACL tables, and of Kubernetes' access, if they stay.
   aclPolicies: "backup",
   aclRoles: "backup",
   aclAuthMethods: "backup",

@@ -1,4 +1,5 @@
 import {
+  booleanSchema,
   bytesSchema,
   discriminatedUnion,
   integerSchema,
@@ -8,15 +9,16 @@ import {
   type Schema,
   stringSchema,
 } from "../../../lib/util/schema.ts";
-import type { SnapshotOrigin } from "../../../model/index.ts";
+import type { RestoreUndo, SnapshotOrigin } from "../../../model/index.ts";
 
 export interface KeepOptions {
   /** Accessor ID of the token that requested the restore; empty without ACLs. */
   readonly tokenId: string;
-  /** Which ACLs apply afterward. Set if the snapshot is from this cluster's own past. */
+  /** Which ACLs apply afterward. With `backup`, the caller's token stays a management token. */
   readonly acls?: "current" | "backup" | undefined;
-  /** Set if the snapshot is from another cluster. */
+  /** Set if the snapshot is from another cluster. Only log versions before 12 read it. */
   readonly origin?: SnapshotOrigin | undefined;
+  readonly undo?: RestoreUndo | undefined;
 }
 
 /**
@@ -65,6 +67,13 @@ export const restoreStepSchema: Schema<RestoreStep> = discriminatedUnion<Restore
         tokenId: stringSchema,
         acls: optional(oneOf("current", "backup")),
         origin: optional(record<SnapshotOrigin>({ clusterId: stringSchema, index: integerSchema })),
+        undo: optional(
+          record<RestoreUndo>({
+            node: stringSchema,
+            path: stringSchema,
+            hasReplacedAcls: booleanSchema,
+          }),
+        ),
       }),
     ),
   }),

@@ -1,9 +1,13 @@
 // Keeps a snapshot from granting what its caller, or the holder of an old token, does not have.
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { SnapshotOrigin } from "../../../model/index.ts";
-import type { ClusterRow } from "../../../model/workload/index.ts";
 import type { ServerContext } from "../../context.ts";
-import { isOwnPast, type KeepOptions, type StateStore } from "../../state/index.ts";
+import {
+  doAclsDescendFrom,
+  findCluster,
+  type KeepOptions,
+  type SnapshotLineage,
+  type StateStore,
+} from "../../state/index.ts";
 
 type Tables = StateStore["tables"];
 
@@ -17,8 +21,9 @@ const WORKLOAD_TABLES = [
 ] as const;
 
 /** Throws an error with code `permission-denied` if the tables have workloads or their credentials. */
-export function rejectWorkloads({ objects: { rows } }: Tables): void {
-  const hasKubernetes = findCluster(rows)?.kubernetes !== undefined;
+export function rejectWorkloads(tables: Tables): void {
+  const { rows } = tables.objects;
+  const hasKubernetes = findCluster(tables)?.kubernetes !== undefined;
   if (!hasKubernetes && WORKLOAD_TABLES.every((table) => rows[table].size === 0)) return;
   throw new KvorumError(
     "permission-denied",
@@ -26,18 +31,14 @@ export function rejectWorkloads({ objects: { rows } }: Tables): void {
   );
 }
 
-export function findCluster(rows: Tables["objects"]["rows"]): ClusterRow | undefined {
-  return rows.clusters.valuesUnder("")[0];
-}
-
-/**
- * Decides what a restore keeps. `origin` is missing for a snapshot of Consul or of data format 1.
- */
+/** Decides which ACLs apply after a restore. */
 export function chooseKeptAccess(
   { state }: ServerContext,
-  origin: SnapshotOrigin | undefined,
+  snapshot: SnapshotLineage,
   restoresAcls: boolean,
-): Omit<KeepOptions, "tokenId"> {
-  if (origin === undefined || !isOwnPast(state.workloads.view().cluster, origin)) return { origin };
-  return { acls: restoresAcls ? "backup" : "current" };
+): Pick<KeepOptions, "acls" | "origin"> {
+  const { clusterId, index } = snapshot;
+  if (doAclsDescendFrom(state.tables, snapshot))
+    return { acls: restoresAcls ? "backup" : "current" };
+  return { acls: "backup", origin: clusterId === "" ? undefined : { clusterId, index } };
 }

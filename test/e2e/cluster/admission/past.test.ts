@@ -109,6 +109,55 @@ describe("a restore", { timeout: 180_000 }, () => {
       [false, true],
     );
   });
+
+  it("gives a cluster its own tokens back after another's snapshot, in either format", async (t) => {
+    const { add, directory } = await createSite(t);
+    const [production, staging] = [
+      add({ ...SOLE_SERVER, ...DENYING_ACLS }),
+      add({ ...SOLE_SERVER, ...DENYING_ACLS }),
+    ];
+    await startAndWrite(production);
+    await startAndWrite(staging);
+    const own = await createToken(production, "own", WRITES_ALL);
+    const foreign = await createToken(staging, "foreign", WRITES_ALL);
+    production.token = (await createToken(production, "global-management")).secret;
+    const listKnown = async () => {
+      const tokens = await production.run(["acl", "token", "list"]);
+      return [own, foreign].map(({ id }) => tokens.includes(id));
+    };
+    const [ownFile, foreignFile] = [join(directory, "own.snap"), join(directory, "foreign.snap")];
+    for (const format of [[], ["-format=consul"]]) {
+      await production.run(["snapshot", "save", ...format, ownFile]);
+      await staging.run(["snapshot", "save", ...format, foreignFile]);
+      await production.run(["snapshot", "restore", foreignFile]);
+      assert.deepEqual(await listKnown(), [false, true]);
+      await production.run(["snapshot", "restore", ownFile]);
+      assert.deepEqual(await listKnown(), [true, false]);
+    }
+    await production.run(["acl", "token", "delete", `-id=${own.id}`]);
+    await production.run(["snapshot", "restore", ownFile]);
+    assert.deepEqual(await listKnown(), [false, false]);
+  });
+
+  it("of a snapshot without ACLs keeps its caller, and allows no bootstrap", async (t) => {
+    const { add, directory } = await createSite(t);
+    const open = add(SOLE_SERVER);
+    const secured = add({ ...SOLE_SERVER, acl: { enabled: true, default_policy: "deny" } });
+    const file = join(directory, "open.snap");
+    await startAndWrite(open);
+    await open.run(["snapshot", "save", file]);
+    secured.token = "";
+    await secured.start();
+    const created = await untilSucceeds("it is bootstrapped", () =>
+      secured.run(["acl", "bootstrap", "-format=json"]),
+    );
+    secured.token = JSON.parse(created).SecretID;
+
+    await secured.run(["snapshot", "restore", file]);
+    assert.equal(await secured.run(["kv", "get", "started"]), "m1");
+    secured.token = "";
+    assert.match((await secured.try(["acl", "bootstrap"])).err, /no longer allowed/);
+  });
 });
 
 describe("the past values of a key", { timeout: 120_000 }, () => {

@@ -79,6 +79,7 @@ const ROUTES = {
   `,
   /** Manages the store. Only a swarm restricts these routes. */
   admin: `
+    PUT /v1/acl/apply;
     DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
     POST /v1/operator/raft/transfer-leader; PUT /v1/operator/kvorum/transfer-leader;
     GET /v1/operator/kvorum/trace; PUT /v1/operator/kvorum/verify;
@@ -138,7 +139,7 @@ const METHODS = {
     Delivery.Authorize; Transfer.Start; Transfer.Get; Transfer.Cancel;
     Volume.List; Volume.Adopt; Volume.Remove; Workload.Summarize;
     Backup.Authorize; Backup.Confirm; Backup.Request; Backup.Status; Kubelet.Locate;
-    Operator.Load;
+    Operator.Load; Snapshot.Settle; Acl.CheckPlan; Acl.ApplyPlan;
     Notify.List; Notify.SetReceiver; Notify.DeleteReceiver; Notify.Test; Notify.SetSilence;
     Notify.DeleteSilence; Application.List; Application.Describe; History.Retain; History.Purge;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;

@@ -346,6 +346,9 @@ const DEFAULTS: Required<Script> = {
     },
     meta: META,
   }),
+  "Acl.CheckPlan": () => ({ problems: [], locksOut: false }),
+  "Acl.ApplyPlan": () => undefined,
+  "Snapshot.Settle": () => undefined,
   "Acl.Explain": () => ({
     isAllowed: false,
     reason: "default-policy",

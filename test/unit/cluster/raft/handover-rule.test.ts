@@ -108,6 +108,15 @@ describe("a probing leader", () => {
       assert.equal(leader.probe(), successor);
     });
 
+  it("stays while it runs a restore, and then measures anew", () => {
+    const leader = new MonitoredLeader([300]);
+    const restore = leader.monitor.defer();
+    assert.equal(leader.probe(), undefined);
+    restore[Symbol.dispose]();
+    assert.equal(leader.probe(1_000), undefined);
+    assert.equal(leader.probe(), "b");
+  });
+
   it("hands over if it keeps pausing, although its links are quick", () => {
     const leader = new MonitoredLeader([0]);
     leader.clock.lateMs = 300;

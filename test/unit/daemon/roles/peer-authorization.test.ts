@@ -24,9 +24,13 @@ interface Setup {
   readonly restricted: boolean | undefined;
   readonly acls?: boolean;
   readonly certificates?: boolean;
+  readonly hasCaughtUp?: boolean;
+  readonly knowsLeader?: boolean;
 }
 
-function createGuard({ restricted, acls = false, certificates = true }: Setup): PeerAuthorizer {
+function createGuard(setup: Setup): PeerAuthorizer {
+  const { restricted, acls = false, certificates = true } = setup;
+  const { hasCaughtUp = true, knowsLeader = true } = setup;
   const cluster =
     restricted === undefined ? undefined : { restricted, removedAgents: { removed: REMOVED_AT } };
   const nodes = new Map([["n", { agentId: "owner" }]]);
@@ -48,6 +52,7 @@ function createGuard({ restricted, acls = false, certificates = true }: Setup): 
   enforcePeerAuthorization(rpc, {
     state,
     aclsDenyByDefault: acls,
+    getCondition: () => ({ hasCaughtUp, knowsLeader }),
     usesSwarmCertificates: () => certificates,
   })[Symbol.dispose]();
   return guards[0] as PeerAuthorizer;
@@ -191,4 +196,16 @@ describe("a removed node", () => {
       undefined,
     );
   });
+});
+
+describe("a server that has yet to replay the removals in its log", () => {
+  for (const knowsLeader of [true, false])
+    it(`passes no call on ${knowsLeader ? "while it replays" : "without a leader, but serves stale reads"}`, async () => {
+      const setup = { restricted: undefined, hasCaughtUp: false, knowsLeader };
+      const backend = createRestrictedBackend(setup, createPeer("removed"));
+      const read = (consistency: string) => () =>
+        call(backend, "KV.Get", { options: { consistency } });
+      const calls = [() => call(backend, "KV.Apply"), read("default"), read("stale")];
+      assert.deepEqual(await Promise.all(calls.map(isHandled)), [false, false, !knowsLeader]);
+    });
 });

@@ -215,6 +215,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   ],
   "has a limited number of rows": [
     "Acl.Explain",
+    "Acl.CheckPlan",
     "History.Rules",
     "Operator.Load",
     "Notify.List",

@@ -2,6 +2,7 @@ import type { Route } from "../../route.ts";
 import { explainRoute } from "./explain.ts";
 import { legacyAclRoutes } from "./legacy.ts";
 import { authMethodRoutes } from "./methods.ts";
+import { planRoute } from "./plan.ts";
 import { policyRoutes, roleRoutes } from "./policies.ts";
 import { templateRoutes } from "./templates.ts";
 import { tokenRoutes } from "./tokens.ts";
@@ -14,4 +15,5 @@ export const aclRoutes: readonly Route[] = [
   ...templateRoutes,
   ...legacyAclRoutes,
   explainRoute,
+  planRoute,
 ];

@@ -306,7 +306,7 @@ function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue
       };
     }
     case "restore":
-      return {};
+      return what.undo ? { Node: what.undo.node, Undo: what.undo.command } : {};
     default:
       return assertNever(what);
   }

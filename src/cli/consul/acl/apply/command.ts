@@ -1,27 +1,29 @@
 import type { Client } from "../../../../api/client/index.ts";
-import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import { asJsonObjects } from "../../../../lib/util/json.ts";
 import type { Command, Terminal } from "../../../command.ts";
 import { failCommand, runWithClient } from "../../../command-helpers.ts";
 import { escapeToSingleLine } from "../../../escape.ts";
+import type { FlagSet } from "../../../flags.ts";
 import { printDifference } from "../../../keys/difference.ts";
 import { confirmPlan, EXIT_DIFFERENT, isReadOnlyRun } from "../../../plan.ts";
+import { explainAccess } from "../can.ts";
 import { LITERAL_NAMES_FLAG } from "../policy.ts";
 import { ACL_API_FLAGS } from "../resources.ts";
 import { type AclDefinition, formatDefinition, getLabel } from "./definitions.ts";
-import { orderChanges, readCaller } from "./lock-out.ts";
-import { type AclChange, type AclPlan, planAclChanges } from "./plan.ts";
+import { type AclPlan, planAclChanges } from "./plan.ts";
 import { readAclFiles } from "./read-files.ts";
 import { readStoredObjects } from "./read-stored.ts";
+import { checkChanges, commitChanges, isPlanOutdated } from "./send-plan.ts";
 import { validateAclFiles } from "./validate.ts";
-import { writeChanges } from "./write-changes.ts";
 
 const QUESTION = { command: "apply", question: "Apply these changes?", done: "Applied" };
+const LOCK_OUT_MESSAGE =
+  "Cannot apply these changes, because you would lose acl:write or the login that gives it. If you mean to, apply with another token";
 const MAX_LISTED_LABELS = 10;
 
 export const aclApplyCommand: Command = {
   usage: "acl apply [options] DIRECTORY",
-  help: `Makes the policies, roles and binding rules match the files below a directory. NAME.hcl has the rules of one policy, and a YAML or JSON file has the sections policies, roles and binding-rules. Validates all files, shows the difference, and asks first. Refuses changes that would take acl:write from its own token. After an interruption, run it again:
+  help: `Makes the policies, roles and binding rules match the files below a directory. NAME.hcl has the rules of one policy, and a YAML or JSON file has the sections policies, roles and binding-rules. Validates all files, shows the difference, and asks first. All changes take effect at once, and none may take acl:write from its own token:
 
     $ kvorum acl apply acl/
     $ kvorum acl apply -check -prune acl/`,
@@ -46,43 +48,45 @@ export const aclApplyCommand: Command = {
     },
     { name: "yes", kind: "bool", help: "Applies without asking." },
   ],
-  run: runWithClient("Error", async (client, flags, terminal) => {
-    const [directory = ""] = flags.rest;
-    const declared = await readAclFiles(directory, (path) =>
-      terminal.error(
-        `Warning: ${escapeToSingleLine(path)} is not HCL, YAML or JSON, and is ignored`,
-      ),
-    );
-    const stored = await readStoredObjects(client);
-    const plan = planAclChanges(declared, stored, flags.bool("prune"));
-    await validateAclFiles(client, declared, { plan, stored }, flags.bool("literal-names"));
-    showPlan(plan, terminal);
-    if (plan.changes.length === 0) return 0;
-
-    const caller = await readCaller(client);
-    const { ordered, lockingOut } = orderChanges(plan, stored, caller);
-    const refusals = [
-      ...describeLockOut(lockingOut),
-      ...(flags.bool("force") ? [] : await describeUsedObjects(client, plan)),
-    ];
-    for (const refusal of refusals) terminal.error(escapeToSingleLine(refusal));
-    if (flags.bool("check")) return EXIT_DIFFERENT;
-    if (isReadOnlyRun(flags)) return refusals.length > 0 ? 1 : 0;
-    if (!caller.canWrite)
-      return failCommand(terminal, "Nothing was applied: the token lacks acl:write");
-    if (refusals.length > 0) return failCommand(terminal, "Nothing was applied");
-
-    if (!(await confirmPlan(QUESTION, { flags, terminal }))) return 1;
-    // The question may have waited for long, and a conflict later on would leave a part applied.
-    if (!flags.bool("yes") && !deepEqual(await readStoredObjects(client), stored)) {
-      terminal.error(
-        "Nothing was applied, because the ACLs changed after the difference was shown",
-      );
+  run: runWithClient("Error", (client, flags, terminal) =>
+    applyDirectory(client, flags, terminal).catch((error: unknown) => {
+      if (!isPlanOutdated(error)) throw error;
+      terminal.error("Nothing was applied, because the ACLs changed after they were read");
       return EXIT_DIFFERENT;
-    }
-    return writeChanges(client, ordered, terminal);
-  }),
+    }),
+  ),
 };
+
+async function applyDirectory(client: Client, flags: FlagSet, terminal: Terminal): Promise<number> {
+  const [directory = ""] = flags.rest;
+  const declared = await readAclFiles(directory, (path) =>
+    terminal.error(`Warning: ${escapeToSingleLine(path)} is not HCL, YAML or JSON, and is ignored`),
+  );
+  const stored = await readStoredObjects(client);
+  const plan = planAclChanges(declared, stored, flags.bool("prune"));
+  const verdict = await checkChanges(client, plan.changes);
+  validateAclFiles(declared, { plan, stored, verdict }, flags.bool("literal-names"));
+  showPlan(plan, terminal);
+  const count = plan.changes.length;
+  if (count === 0) return 0;
+
+  const refusals = [
+    ...(verdict.locksOut ? [LOCK_OUT_MESSAGE] : []),
+    ...(flags.bool("force") ? [] : await describeUsedObjects(client, plan)),
+  ];
+  for (const refusal of refusals) terminal.error(escapeToSingleLine(refusal));
+  if (flags.bool("check")) return EXIT_DIFFERENT;
+  if (isReadOnlyRun(flags)) return refusals.length > 0 ? 1 : 0;
+  const access = await explainAccess(client, { Access: "write", Resource: "acl" });
+  if (access["Allow"] !== true)
+    return failCommand(terminal, "Nothing was applied: the token lacks acl:write");
+  if (refusals.length > 0) return failCommand(terminal, "Nothing was applied");
+
+  if (!(await confirmPlan(QUESTION, { flags, terminal }))) return 1;
+  await commitChanges(client, plan.changes);
+  terminal.print(`Success! Applied ${count} ${count === 1 ? "change" : "changes"}`);
+  return 0;
+}
 
 function showPlan({ changes, kept }: AclPlan, terminal: Terminal): void {
   const toEntry = (definition: AclDefinition) => ({
@@ -108,13 +112,6 @@ function formatLabels(objects: readonly { readonly definition: AclDefinition }[]
   const labels = objects.slice(0, MAX_LISTED_LABELS).map(({ definition }) => getLabel(definition));
   const omitted = objects.length - labels.length;
   return labels.join(", ") + (omitted > 0 ? ` and ${omitted} more` : "");
-}
-
-function describeLockOut(changes: readonly AclChange[]): readonly string[] {
-  if (changes.length === 0) return [];
-  return [
-    `Cannot change ${formatLabels(changes)}, because you would lose acl:write. If you mean to, apply with another token`,
-  ];
 }
 
 /**

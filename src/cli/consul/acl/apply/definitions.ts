@@ -22,7 +22,7 @@ interface RoleDefinition {
   readonly templatedPolicies: readonly TemplatedPolicy[];
 }
 
-export interface BindingRuleDefinition {
+interface BindingRuleDefinition {
   readonly kind: "binding-rule";
   /** A stored binding rule has no name, so its description holds it. */
   readonly name: string;

@@ -1,48 +1,33 @@
-// Finds everything in the files that the servers would refuse, or that would not work.
-
-import type { Client } from "../../../../api/client/index.ts";
-import { realClock } from "../../../../lib/platform/index.ts";
-import { assertNever } from "../../../../lib/util/assert.ts";
+// Finds what is wrong with the files as a whole, and adds what the servers say about each change.
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
-import { asJsonObjects } from "../../../../lib/util/json.ts";
-import { parseAclRules } from "../../../../model/acl/index.ts";
-import { decodeAuthMethod } from "../../../../model/index.ts";
-import { createAuthMethods } from "../../../../server/auth-methods/index.ts";
-import {
-  type AuthMethodSettings,
-  checkAclName,
-  checkBindingRule,
-  checkIdentities,
-  checkUnreservedName,
-} from "../../../../server/index.ts";
 import { escapeToSingleLine } from "../../../escape.ts";
-import { toDisplayText } from "../format.ts";
 import { rejectRuleMistakes } from "../policy.ts";
-import { type AclDefinition, type BindingRuleDefinition, getLabel } from "./definitions.ts";
+import { type AclDefinition, getLabel } from "./definitions.ts";
 import { type AclPlan, isBuiltIn } from "./plan.ts";
 import type { DeclaredObject } from "./read-files.ts";
 import type { StoredObject } from "./read-stored.ts";
+import type { PlanVerdict } from "./send-plan.ts";
 
 const MAX_LISTED_PROBLEMS = 20;
 
-interface Surroundings {
-  /** The labels of the objects that exist after the changes. */
-  readonly labels: ReadonlySet<string>;
-  readonly methods: ReadonlyMap<string, AuthMethodSettings>;
-  readonly allowsLiteralNames: boolean;
+interface CheckedPlan {
+  readonly plan: AclPlan;
+  readonly stored: readonly StoredObject[];
+  readonly verdict: PlanVerdict;
 }
 
-/** Rejects with a `BadRequestError` that names the file and the problem of each invalid object. */
-export async function validateAclFiles(
-  client: Client,
+/** Throws a `BadRequestError` that names the file and the problem of each invalid object. */
+export function validateAclFiles(
   declared: readonly DeclaredObject[],
-  { plan, stored }: { readonly plan: AclPlan; readonly stored: readonly StoredObject[] },
+  { plan, stored, verdict }: CheckedPlan,
   allowsLiteralNames: boolean,
-): Promise<void> {
+): void {
   const labels = new Set(plan.result.map(getLabel));
-  const surroundings = { labels, methods: await readAuthMethods(client), allowsLiteralNames };
   const owners = new Map(
     stored.filter(isBuiltIn).map(({ definition }) => [getLabel(definition), "Kvorum itself"]),
+  );
+  const refusals = new Map(
+    Array.from(verdict.problems, ([{ definition }, message]) => [getLabel(definition), message]),
   );
   const problems: string[] = [];
   for (const { definition, file } of declared) {
@@ -51,7 +36,13 @@ export async function validateAclFiles(
     owners.set(label, file);
     try {
       if (owner !== undefined) throw new BadRequestError(`it is already defined by ${owner}`);
-      checkDefinition(definition, surroundings);
+      if (definition.kind === "policy") rejectRuleMistakes(definition.rules, allowsLiteralNames);
+      const missing = listReferences(definition).find((each) => !labels.has(each));
+      const refusal = refusals.get(label);
+      // A role's missing policy is better named by the files than by the servers.
+      if (missing !== undefined && (definition.kind === "role" || refusal === undefined))
+        throw new BadRequestError(`no file defines the ${missing}`);
+      if (refusal !== undefined) throw new BadRequestError(refusal);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       const lines = `${file}: ${label}: ${error.message}`.split("\n");
@@ -67,46 +58,12 @@ export async function validateAclFiles(
   );
 }
 
-async function readAuthMethods(client: Client): Promise<Surroundings["methods"]> {
-  const methods = new Map<string, AuthMethodSettings>();
-  for (const { Name } of asJsonObjects(await client.json("GET", "/v1/acl/auth-methods"))) {
-    const path = `/v1/acl/auth-method/${encodeURIComponent(toDisplayText(Name))}`;
-    methods.set(toDisplayText(Name), decodeAuthMethod(await client.json("GET", path)));
-  }
-  return methods;
-}
-
-function checkDefinition(definition: AclDefinition, surroundings: Surroundings): void {
-  switch (definition.kind) {
-    case "policy":
-      checkAclName("aclPolicies", definition.name);
-      checkUnreservedName(definition.name);
-      rejectRuleMistakes(definition.rules, surroundings.allowsLiteralNames);
-      parseAclRules(definition.rules);
-      break;
-    case "role":
-      checkAclName("aclRoles", definition.name);
-      checkIdentities(definition, "role", false);
-      for (const name of definition.policies) requireObject(`policy ${name}`, surroundings);
-      break;
-    case "binding-rule":
-      checkBinding(definition, surroundings);
-      break;
-    default:
-      assertNever(definition);
-  }
-}
-
-function checkBinding(rule: BindingRuleDefinition, surroundings: Surroundings): void {
-  const method = surroundings.methods.get(rule.authMethod);
-  if (method === undefined)
-    throw new BadRequestError("its auth method does not exist. Run kvorum acl auth-method create");
-  checkBindingRule(rule, method, createAuthMethods(realClock));
+/** Returns the labels of the objects that a definition names. */
+function listReferences(definition: AclDefinition): readonly string[] {
+  if (definition.kind === "role") return definition.policies.map((name) => `policy ${name}`);
+  if (definition.kind === "policy") return [];
+  const { bindType, bindName } = definition;
   // A login ignores a missing role or policy, so a misspelled name would go unnoticed.
-  if ((rule.bindType === "role" || rule.bindType === "policy") && !rule.bindName.includes("${"))
-    requireObject(`${rule.bindType} ${rule.bindName}`, surroundings);
-}
-
-function requireObject(label: string, { labels }: Surroundings): void {
-  if (!labels.has(label)) throw new BadRequestError(`no file defines the ${label}`);
+  const isFixed = (bindType === "role" || bindType === "policy") && !bindName.includes("${");
+  return isFixed ? [`${bindType} ${bindName}`] : [];
 }

@@ -35,6 +35,8 @@ export const CLUSTER_FIELDS: FieldSources<ClusterRow> = {
   rejoinedAgents: "current",
   exposed: "current",
   origin: "merged",
+  aclHistory: "merged",
+  undo: "merged",
   retainedBindings: "current",
   restricted: "current",
   acmeAccountKey: "current",

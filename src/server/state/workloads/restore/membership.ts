@@ -2,7 +2,9 @@
 // certificates, tokens and unlock key on disk, so the backup's values would lock them out.
 
 import { type AclTokenRow, MANAGEMENT_POLICY_ID } from "../../../../model/index.ts";
-import { isEndedState, type NodeRow } from "../../../../model/workload/index.ts";
+import { type ClusterRow, isEndedState, type NodeRow } from "../../../../model/workload/index.ts";
+import { REPLAY_RULES } from "../../replay-rules.ts";
+import { inheritAclHistory } from "../../restore/acl-history.ts";
 import { listRows, putRow, type Restore } from "../../restore/context.ts";
 import type { Steps } from "../../steps.ts";
 import type { StateTables } from "../../tables/tables.ts";
@@ -14,7 +16,8 @@ import { CLUSTER_FIELDS, NODE_FIELDS, rewindFields } from "./fields.ts";
 export function* mergeCluster(restore: Restore): Steps {
   const [cluster] = listRows(restore.current, "clusters");
   if (cluster === undefined) return;
-  const [backup = cluster] = listRows(restore.restored, "clusters");
+  const [backupCluster] = listRows(restore.restored, "clusters");
+  const backup = backupCluster ?? cluster;
   const { CAConfig, EncryptionConfig } = cluster.spec;
   restore.restored.objects.remove("clusters", backup.id);
   putRow(restore, "clusters", {
@@ -22,10 +25,20 @@ export function* mergeCluster(restore: Restore): Steps {
     ...rewindFields(CLUSTER_FIELDS, cluster, backup),
     // The backup's pod templates and tasks hold signatures of this key.
     ...(backup.taskKey !== undefined && { taskKey: backup.taskKey }),
-    ...(restore.origin && { origin: restore.origin }),
+    ...describeRestore(restore, backupCluster),
     spec: { ...backup.spec, CAConfig, EncryptionConfig },
   });
   yield 1;
+}
+
+/** Returns the fields of the cluster row that record this restore. */
+function describeRestore(restore: Restore, backup: ClusterRow | undefined): Partial<ClusterRow> {
+  const { logVersion, origin, acls, undo, snapshotIndex, index } = restore;
+  if (logVersion < REPLAY_RULES.aclHistory) return origin ? { origin } : {};
+  return {
+    ...(acls !== "current" && { aclHistory: inheritAclHistory(backup, snapshotIndex, index) }),
+    ...(undo && { undo: { ...undo, index } }),
+  };
 }
 
 /**
@@ -65,9 +78,8 @@ function mergeNodeSpec(node: NodeRow, backup: NodeRow): NodeRow["spec"] {
 }
 
 /**
- * Replaces the backup's node tokens with the current ones. Also preserves the management token that
- * requested the restore, because the operator may not know any token in the backup. In a cluster
- * without node tokens, a restore replaces every token, as in Consul.
+ * Replaces the backup's node tokens with the current ones. In a cluster with node tokens, also
+ * preserves the caller's management token, for the restores that make no choice about the ACLs.
  */
 export function* mergeTokens(restore: Restore): Steps {
   const { current, restored, index, callerTokenId = "" } = restore;

@@ -88,6 +88,9 @@ export const ACL_SAMPLES: SampleTable = {
     "acl.write (auth method)": sampleDeletion("aclAuthMethods", METHOD),
     "acl.write (binding rule)": sampleDeletion("aclBindingRules", METHOD, RULE),
   },
+  "Acl.ApplyPlan": {
+    "acl.write": () => ({ changes: [POLICY, ROLE] }),
+  },
   "Acl.Bootstrap": { "acl.write": () => ({}) },
   "Acl.Introduce": { "acl.write": async () => ({ node: "n1", bearerToken: await signJwt() }) },
   "Acl.Login": { "acl.write": prepareLogin },

@@ -11,7 +11,7 @@ import { APPS, buildDeployment, buildPodSpec, TestApi } from "../../support/kube
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
-import { until } from "../../support/until.ts";
+import { until, untilSucceeds } from "../../support/until.ts";
 import { cli, withLogs } from "./upgrade-support.ts";
 
 const FIXTURES = join(ROOT, "test", "fixtures", "stored");
@@ -91,7 +91,8 @@ async function withArchive(
     await withLogs([server], () => body(server, expected));
   } finally {
     await server.kill();
-    removeDirectory(directory);
+    // The proxy outlives its agent, and may still be creating its socket.
+    await untilSucceeds("the directory is removed", () => removeDirectory(directory));
   }
 }
 

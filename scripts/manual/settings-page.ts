@@ -2,6 +2,11 @@ import type { SettingValue } from "../../src/daemon/config/index.ts";
 import type { SettingDefinition } from "../../src/daemon/config/table/entry.ts";
 import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
 
+const COMPARISON_NOTES = {
+  access: "[must match](monitoring.md#settings-that-differ) on all servers",
+  policy: "[should match](monitoring.md#settings-that-differ) on all servers",
+} as const;
+
 /** Generates the Markdown reference of all settings. */
 export function settingsPage(): string {
   const settings = [...ALL_SETTINGS].sort((a, b) => (a.key < b.key ? -1 : 1));
@@ -45,6 +50,7 @@ function formatSetting(setting: SettingDefinition): string {
     setting.type === "true or false" ? "boolean" : setting.type,
     formatDefaults(setting),
     setting.reloads === true ? "reloadable" : "",
+    setting.compared === undefined ? "" : COMPARISON_NOTES[setting.compared],
   ].filter(Boolean);
   return `- \`${setting.key}\`${flag} (${notes.join("; ")}): ${setting.description}`;
 }

@@ -79,6 +79,13 @@ const FEATURES = {
       "clusters/undo": "keep",
     },
   },
+  "agent findings": {
+    since: 12,
+    rpcFields: {
+      "Internal.ReportWarnings/refusedAgents": "keep",
+      "Internal.ReportWarnings/dueTokens": "keep",
+    },
+  },
 } as const satisfies Readonly<Record<string, Feature>>;
 
 export function hasFeature(logVersion: number, name: keyof typeof FEATURES): boolean {

@@ -17,6 +17,7 @@ export * from "./features.ts";
 export type * from "./gossip.ts";
 export * from "./health/check-assessment.ts";
 export * from "./health/check-output.ts";
+export * from "./health/findings.ts";
 export * from "./health/maintenance.ts";
 export * from "./health/overdue-jobs.ts";
 export * from "./health/overview.ts";

@@ -19,6 +19,7 @@ export const WRITE = {
   apiMetric: undefined,
   isProbed: true,
   isUpkeep: false,
+  usesAgentToken: false,
   readFloor: undefined,
   canBlock: false,
   allowsStale: false,

@@ -64,6 +64,8 @@ export interface MethodProperties {
   readonly isProbed: boolean;
   /** Whether agents call it for their own upkeep, so that a server logs its refusals. */
   readonly isUpkeep: boolean;
+  /** Whether its token is always the agent token of the calling agent, and never a user's. */
+  readonly usesAgentToken: boolean;
   /** Names the group of methods across which an agent's reads are monotonic. */
   readonly readFloor: string | undefined;
   /** Whether the request's `minIndex` makes it a blocking query. */

@@ -44,6 +44,7 @@ import type {
   ServiceInstanceSortKey,
 } from "./discovery.ts";
 import type { KeyringPoolResponse } from "./gossip.ts";
+import { dueTokenSchema, refusedAgentSchema } from "./health/findings.ts";
 import type { ClusterOverview, ClusterProblem } from "./health/overview.ts";
 import { agentWarningSchema, type WarningReport } from "./health/warnings.ts";
 import {
@@ -665,13 +666,15 @@ export const RPC_METHODS = {
     { options: writeOptionsSchema },
     returns<readonly WarningReport[]>(),
   ),
-  /** Gives a client's repeated warnings to a server, which keeps them briefly in memory. */
+  /** Gives a client's repeated warnings and findings to a server, which keeps them in memory. */
   "Internal.ReportWarnings": defineMethod(
-    { ...LOCAL_WRITE, isDrained: false, rateLimits: "none", isUpkeep: true },
+    { ...LOCAL_WRITE, isDrained: false, rateLimits: "none", isUpkeep: true, usesAgentToken: true },
     {
       agentId: stringSchema,
       node: stringSchema,
       warnings: list(agentWarningSchema),
+      refusedAgents: optional(list(refusedAgentSchema)),
+      dueTokens: optional(list(dueTokenSchema)),
       options: writeOptionsSchema,
     },
     returns<void>(),

@@ -1,4 +1,5 @@
 import type { ObjectRow } from "./changes.ts";
+import type { ComparedSettings, DueTokenOnNode, RefusedAgent } from "./health/findings.ts";
 import type { ClusterProblem } from "./health/overview.ts";
 import type { DataCondition } from "./integrity/verification.ts";
 
@@ -151,6 +152,11 @@ export interface ServerStats {
   readonly backupKeyFingerprint?: string | undefined;
   /** Whether `Internal.Warnings` has anything to return. */
   readonly hasWarnings?: boolean;
+  readonly settings?: ComparedSettings;
+  /** The agents that this server or one of its clients has recently refused. */
+  readonly refusedAgents?: readonly RefusedAgent[];
+  /** The due tokens that this server and its clients use. */
+  readonly dueTokens?: readonly DueTokenOnNode[];
 }
 
 export interface LeaderlessPeriod {

@@ -114,6 +114,54 @@ export const COMPOSED_SENTENCES = {
   "fix-roll-back": "To undo the update, run: {command}",
   "fix-inspect": "To see the details, run: {command}",
   "fix-inspect-node": "To see the details, run on {node}: {command}",
+  // Unsafe or ambiguous clusters.
+  "setting-differs": "{name} is {values}",
+  "setting-value": "{value} on {names}",
+  "names-and-more": "{names} and others",
+  "fix-settings-restart":
+    "Set the same value on all servers. Then restart those that you have changed, one at a time. With the package, run on each: {command}",
+  "fix-settings-reload":
+    "Set the same value on all servers. Then run on each one that you have changed: {command}",
+  "key-unenforced":
+    "ACLs deny by default, but any machine can join as a server and read every key and token, because the gossip key is not enforced on {names}",
+  "fix-key-outgoing":
+    "Take step 2 of 3: once every agent has the key, set encrypt_verify_outgoing = true on {names}, and restart them one at a time. With the package, run on each: {command}",
+  "fix-key-incoming":
+    "Take step 3 of 3: once every agent has encrypt_verify_outgoing = true, set encrypt_verify_incoming = true on {names}, and restart them one at a time. With the package, run on each: {command}",
+  "datacenter-wrong":
+    'The agent at {address} is refused, because its datacenter is "{name}", and that of this cluster is "{wanted}"',
+  "fix-datacenter":
+    "Correct the setting datacenter on the agent that has it wrong, and restart that agent. With the package, run there: {command}",
+  "fix-join-address":
+    "If both names are right, correct the address that is joined. Servers of different datacenters join with retry_join_wan",
+  "node-id-cloned":
+    "The agent at {address} is refused, because the running member {node} at {holder} has the same node ID, {id}",
+  "fix-stop-clone":
+    "Stop the agent on the machine that is the copy, which is normally {address}. With the package, run there: {command}",
+  "fix-clone": {
+    text: "To let the copy join, empty its data directory, remove node_id from its configuration, give it its own node_name, and start it",
+    losesData: true,
+  },
+  "check-flapping": "Its status has changed {n} times since {time}",
+  "check-last-failure": "last failure: {text}",
+  "fix-flapping":
+    "If its brief failures are harmless, raise the check's timeout or failures_before_critical. To keep an unsteady instance out, raise success_before_passing",
+  "token-expiring": "This ACL token expires at {time}",
+  "token-expired": "This ACL token expired at {time}",
+  "token-of-agent": "it is the {name} token of {names}",
+  "token-of-registration": "a service or check on {names} is registered with it",
+  "token-of-application": "requests through {names} present it",
+  "fix-clone-token":
+    "A token cannot be extended. To create its successor, run this, with -expires-ttl if that should expire too: {command}",
+  "fix-create-token":
+    "An expired token is deleted. To create another with the same policies, run: {command}",
+  "fix-agent-token": "Give the new token to the agent on {names}: {command}",
+  "fix-registration-token": "Register the service or check on {names} again, with the new token",
+  "fix-application-token": "Give the new token to the application that uses the agent on {names}",
+  "fix-delete-token": "Once nothing uses the old token, run: {command}",
+  "maintenance-orphaned":
+    "The node has not been in the catalog since {time}. If it returns, or another takes its name, the maintenance still applies",
+  "fix-maintenance-orphaned": "If the maintenance is no longer needed, run: {command}",
   // Tasks.
   "task-cancelled": "Was cancelled before it was scheduled",
   "task-node-removed": "Was on node {node}, which was removed",

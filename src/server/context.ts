@@ -22,7 +22,10 @@ import type { FairLockNotifier } from "./locks/lock-handover.ts";
 import type { LogVersionTracker } from "./log-versions.ts";
 import type { ClusterMemberList } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
+import type { FlappingCheckTracker } from "./overview/flapping-checks.ts";
+import type { PresentedTokenTracker } from "./overview/presented-tokens.ts";
 import type { ProblemStartTracker } from "./overview/problem-starts.ts";
+import type { KeyRolloutTracker } from "./overview/unenforced-key.ts";
 import type { StoreQuota } from "./quota/quota.ts";
 import type { AnswerTrackers } from "./reads/answer-trackers.ts";
 import type { ReplicationMonitor } from "./replication-monitor.ts";
@@ -70,6 +73,9 @@ export interface ServerContext {
   readonly restoreAttempts: RestoreAttempts;
   readonly verifier: ReplicaVerifier;
   readonly problemStarts: ProblemStartTracker;
+  readonly flappingChecks: FlappingCheckTracker;
+  readonly keyRollout: KeyRolloutTracker;
+  readonly presentedTokens: PresentedTokenTracker;
   readonly computedReads: FairQueue;
   readonly largeTransactions: FairQueue;
   /** Why each kind of scheduled backup last failed. The schedulers clear it on a follower. */

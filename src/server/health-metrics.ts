@@ -77,7 +77,8 @@ async function countProblems(
   const problems = await listClusterProblems(context, orchestrator);
   const current = problems.filter(({ Recovered }) => Recovered !== true);
   const bySeverity = { critical: 0, warning: 0 };
-  for (const { Severity } of current) bySeverity[Severity] += 1;
+  // The alert on this series must not fire during a rolling change.
+  for (const { Severity, InGracePeriod } of current) if (!InGracePeriod) bySeverity[Severity] += 1;
   const ofStore = listStoreProblems(context, getLocalEvidence(context));
   const byCode = new Map(PROBLEM_CODES.map((code) => [code, 0]));
   for (const { Code } of current) byCode.set(Code, (byCode.get(Code) ?? 0) + 1);

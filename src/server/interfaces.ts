@@ -3,7 +3,9 @@ import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { OutboundHttpClient, Platform } from "../lib/platform/index.ts";
 import type { NodeId } from "../lib/util/ids.ts";
 import type {
+  AgentFindings,
   AutopilotConfig,
+  ComparedSettings,
   ConfigEntryInput,
   DatacenterCoordinates,
   GossipKeys,
@@ -125,6 +127,9 @@ export interface ServerSettings extends QuotaSettings {
   readonly schedulesBackups?: boolean;
   /** Returns the fingerprint of the key that encrypts those snapshots, or "" if there is none. */
   readonly getBackupKeyFingerprint?: () => string;
+  readonly getComparedSettings?: () => ComparedSettings;
+  /** Returns what this server's own agent has found, which a client agent would report by RPC. */
+  readonly getOwnFindings?: () => AgentFindings;
   /** The initial autopilot configuration of a new cluster. */
   readonly autopilot: Omit<AutopilotConfig, "createIndex" | "modifyIndex">;
   readonly failedAfterMs: number;

@@ -48,7 +48,9 @@ export function recordJournalEvents(
   const filter = new RoutineEventFilter(context.state);
   const record = (what: JournalPayload): void => {
     const kept = filter.apply(what);
-    if (kept !== undefined) journal.record(prepareEvent(context, kept));
+    if (kept === undefined) return;
+    journal.record(prepareEvent(context, kept));
+    context.flappingChecks.record(kept);
   };
   const subscriptions = [
     raft.onLeadership(({ role, term, leader: now }) => {

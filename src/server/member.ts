@@ -25,6 +25,8 @@ export interface Member {
   /** Set while the member reports that its requests fail or are slow. */
   readonly servingFault?: ServingFault;
   readonly hasReloadFailed?: true;
+  /** While its gossip key leaves the ACLs open, the last step that it has taken to turn that on. */
+  readonly keyStep?: 1 | 2;
   /** The error of the member's calls, while no server accepts them. */
   readonly callFailure?: string | undefined;
   /** When the member's certificate expires, in Unix milliseconds, if that is soon or past. */

@@ -30,8 +30,11 @@ import { snapshotAfterRecoveryDelay } from "./locks/recovery-delay.ts";
 import { LogVersionTracker } from "./log-versions.ts";
 import { ClusterMemberList } from "./members.ts";
 import { createServerMetrics } from "./metrics.ts";
+import { FlappingCheckTracker } from "./overview/flapping-checks.ts";
 import { describeMissingData } from "./overview/local-problems.ts";
+import { PresentedTokenTracker } from "./overview/presented-tokens.ts";
 import { ProblemStartTracker } from "./overview/problem-starts.ts";
+import { KeyRolloutTracker } from "./overview/unenforced-key.ts";
 import { PeerDialer } from "./peer-dialer.ts";
 import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
@@ -90,8 +93,10 @@ export function createServer(options: ServerOptions): Server {
   scope.use(registerUsageMetrics(context));
   snapshotAfterRecoveryDelay(context, options.hub, scope);
   const { settings, platform, rpc, raft } = options;
-  if (context.access.settings.enabled)
+  if (context.access.settings.enabled) {
     scope.use(startPolicyPrecompiler(context.state, context.access.tokens, platform.clock));
+    scope.use(context.presentedTokens.start(platform.jobs));
+  }
   const forwarder = new LeaderForwarder({
     leadership: context.leadership,
     deadlines: rpc.deadlines,
@@ -217,6 +222,7 @@ function createContext({
       isUpgradeHeld(context) || findServerLoss(context).servers.length > 0,
     saveSnapshot: snapshotFiles?.saveBeforeUpgrade,
   });
+  const presentedTokens = new PresentedTokenTracker(hub.state, clock);
   const context: ServerContext = {
     settings,
     platform,
@@ -238,9 +244,11 @@ function createContext({
     }),
     pools: pools ?? createNoopGossipPoolService(settings.datacenter),
     access,
-    load: new LoadTracker(clock, (secret) =>
-      access.settings.enabled ? access.tokens.findAccessorId(secret) : undefined,
-    ),
+    load: new LoadTracker(clock, (secret, agent, method) => {
+      if (!access.settings.enabled) return undefined;
+      presentedTokens.record(secret, agent, method);
+      return access.tokens.findAccessorId(secret);
+    }),
     answers: new AnswerTrackers({
       platform,
       raft,
@@ -259,6 +267,9 @@ function createContext({
     computedReads: new FairQueue("computed", clock),
     largeTransactions: new FairQueue("transactions", clock),
     problemStarts: new ProblemStartTracker(),
+    flappingChecks: new FlappingCheckTracker(clock),
+    keyRollout: new KeyRolloutTracker(),
+    presentedTokens,
     backupFailures: new Map(),
     usage: new UsageStore({
       clock,

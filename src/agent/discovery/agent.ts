@@ -326,6 +326,11 @@ export class LocalAgent implements AsyncDisposable {
     return this.#sync.state;
   }
 
+  /** Returns the ACL tokens with which services and checks were registered. */
+  listRegistrationTokens(): ReadonlySet<string> {
+    return this.#local.listTokens();
+  }
+
   /** Returns the numbers of services and checks, for the `info` command. */
   get counts(): {
     readonly services: number;

@@ -110,6 +110,11 @@ export class LocalState {
     return this.#services.get(id);
   }
 
+  listTokens(): ReadonlySet<string> {
+    const entries = [...this.#services.values(), ...this.#checks.values()];
+    return new Set(entries.flatMap(({ token }) => (token === "" ? [] : token)));
+  }
+
   checks(): readonly LocalCheck[] {
     return [...this.#checks.values()].map(({ value }) => value);
   }

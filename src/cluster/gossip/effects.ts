@@ -16,7 +16,7 @@ import { EventFeed } from "./feed.ts";
 import { handleInternalQuery, INTERNAL_QUERY_PREFIX } from "./internal-queries.ts";
 import { formatGossipAddress } from "./ip.ts";
 import type { PushPullManager } from "./join.ts";
-import { toPoolMember } from "./members.ts";
+import { toMergeCandidate, toPoolMember } from "./members.ts";
 import type { QueryManager } from "./queries.ts";
 import type { GossipUserEvent, MemberEvent, SuspectedMemberInfo } from "./types.ts";
 import { WireError } from "./wire/error.ts";
@@ -331,6 +331,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
       own,
     };
     metrics.conflicts.add(1);
+    settings.guard?.onNameTaken?.(toMergeCandidate(other, this.#deps.address));
     const seconds = Math.round((platform.clock.now() - existing.sinceMs) / 1000);
     const removal = `kvorum force-leave ${existing.name}`;
     const remedy = `give the claimant another node_name or, if the holder is gone: ${removal}`;

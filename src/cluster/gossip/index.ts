@@ -4,6 +4,7 @@ export {
   estimateRttSeconds,
   type GossipTiming,
   LAN_TIMING,
+  scalePushPullInterval,
   WAN_TIMING,
 } from "./core/index.ts";
 export { splitJoinAddress } from "./join.ts";

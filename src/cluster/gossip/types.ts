@@ -61,6 +61,8 @@ export interface MergeGuard {
    * accepted every member.
    */
   refuseList?(nodes: readonly MergeCandidate[]): string | undefined;
+  /** Called for an accepted node that stays out, because a member at another address has its name. */
+  onNameTaken?(node: MergeCandidate): void;
 }
 
 export interface EncryptionSettings {

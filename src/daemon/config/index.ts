@@ -3,6 +3,7 @@ export { LAST_ADVERTISE_ADDRESS_FILE } from "./addresses.ts";
 
 export type { BackupSettings } from "./backup.ts";
 export { parseBackupLocation, type S3Location } from "./backup-location.ts";
+export { listComparedSettings } from "./compared-settings.ts";
 export { buildDebugConfig } from "./debug-config.ts";
 export { ConfigError } from "./decode.ts";
 export { getKeysRequiringRestart } from "./effects.ts";

@@ -14,6 +14,7 @@ import { registerRpcCertificateMetrics } from "./certificates/certificate-metric
 import { startAgentComponents } from "./components.ts";
 import { ClientEpochTracker } from "./history/client-epoch.ts";
 import { loadAgentId, requestAgentCertificate, runCertificateRenewal } from "./identity.ts";
+import { HeldTokenWatcher } from "./jobs/held-tokens.ts";
 import { reportOverdueJobs } from "./jobs/job-reports.ts";
 import { reportRepeatedWarnings } from "./jobs/warning-reports.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
@@ -24,7 +25,11 @@ import type { GossipPools, NodeOptions, RunningClient } from "./options.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RemoteBackend } from "./remote-backend.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
-import { CallFailureReporter, reportCertificateExpiry } from "./self-reports.ts";
+import {
+  CallFailureReporter,
+  reportCertificateExpiry,
+  reportUnenforcedKey,
+} from "./self-reports.ts";
 import { ServerList } from "./server-list.ts";
 import type { ShutdownController } from "./shutdown.ts";
 import { checkClientHasGossip } from "./start-checks.ts";
@@ -81,6 +86,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     scope.use(
       reportCertificateExpiry(pools.lan, security, { clock, jobs, autoReload: config.autoReload }),
     );
+    scope.use(reportUnenforcedKey(pools.lan, admission, config.gossip, platform));
     const failures = new CallFailureReporter({
       lan: pools.lan,
       rpc,
@@ -129,7 +135,8 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     });
     client.opened(await startAgentComponents(client, options, scope, { backends, security }));
     stopping.checkpoint();
-    scope.use(reportRepeatedWarnings(client, platform));
+    const heldTokens = scope.use(new HeldTokenWatcher(client, platform));
+    scope.use(reportRepeatedWarnings(client, heldTokens, platform));
     if (config.tls.autoEncrypt)
       scope.spawn("certificate", (signal) =>
         runCertificateRenewal(

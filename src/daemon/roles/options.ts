@@ -23,6 +23,7 @@ import type {
   MethodRequest,
   MethodResponse,
   ReadinessChecks,
+  RefusedAgent,
   RpcBackend,
 } from "../../model/index.ts";
 import type {
@@ -63,6 +64,7 @@ export interface GossipPools {
   readonly wan: GossipService | undefined;
   /** Returns how often the LAN pool has refused a server of another cluster. */
   readonly countClusterRefusals?: () => number;
+  readonly listRefusedAgents?: () => readonly RefusedAgent[];
 }
 
 /** The parameters for opening a node's storage. */

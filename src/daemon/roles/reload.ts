@@ -2,6 +2,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { QuotaSettings } from "../../server/index.ts";
 import { getKeysRequiringRestart } from "../config/index.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
+import type { ComparedSettingsTracker } from "./compared-settings.ts";
 import type { AgentComponents } from "./components.ts";
 import { getDnsSettings } from "./dns.ts";
 import { getHttpClientLimits } from "./http-config.ts";
@@ -21,6 +22,8 @@ export interface ReloadableComponents {
   readonly requestLimiter?: RequestLimiter | undefined;
   /** Applies the quota settings. Only servers have a store. */
   readonly setStoreQuota?: ((settings: QuotaSettings) => void) | undefined;
+  /** Only servers compare their settings. */
+  readonly compared?: ComparedSettingsTracker | undefined;
   readonly interfaces: AgentComponents | undefined;
 }
 
@@ -49,7 +52,14 @@ export async function reloadAgentConfig(
 
 async function applyConfig(
   options: NodeOptions,
-  { live, security, requestLimiter, setStoreQuota, interfaces: components }: ReloadableComponents,
+  {
+    live,
+    security,
+    requestLimiter,
+    setStoreQuota,
+    compared,
+    interfaces: components,
+  }: ReloadableComponents,
 ): Promise<readonly string[]> {
   const { config, readConfig, platform, onReload, encryption } = options;
   if (readConfig === undefined) return [];
@@ -71,6 +81,7 @@ async function applyConfig(
   requestLimiter?.configure(fresh.requestLimits);
   setStoreQuota?.(fresh.limits);
   applySecurity();
+  compared?.reload(fresh);
   await encrypt?.();
   await components?.reloadTokens(fresh.access.tokens);
   components?.http?.limitClients(getHttpClientLimits(fresh));

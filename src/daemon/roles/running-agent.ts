@@ -110,6 +110,7 @@ export function createAgentHandle(options: NodeOptions, deps: AgentHandleDeps): 
         security,
         requestLimiter,
         setStoreQuota,
+        compared: deps.compared,
         interfaces: components,
       }),
     ),

@@ -22,8 +22,11 @@ import {
   CERTIFICATE_EXPIRY_TAG,
   CERTIFICATE_FAULT_TAG,
   CERTIFICATE_KIND_TAG,
+  KEY_STEP_TAG,
   OVERDUE_JOBS_TAG,
 } from "../../model/index.ts";
+import type { RuntimeConfig } from "../config/index.ts";
+import type { PeerAdmission } from "./access/peer-admission.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
 import type { ServerList } from "./server-list.ts";
 
@@ -165,6 +168,24 @@ export function reportCertificateFault(
   const job = jobs.add({ name: "server certificate check" });
   const task = new RecurringTask({ clock, job, run: check, pauseMs, failed: crashOnBug });
   task.next(pauseMs());
+  return task;
+}
+
+/** Reports a gossip key that leaves the ACLs open. A reload or a new certificate can change that. */
+export function reportUnenforcedKey(
+  lan: TagOwner,
+  admission: Pick<PeerAdmission, "leavesAclsOpen">,
+  gossip: RuntimeConfig["gossip"],
+  { clock, jobs }: Pick<Platform, "clock" | "jobs">,
+): Disposable {
+  if (gossip.verifyIncoming && gossip.verifyOutgoing) return { [Symbol.dispose]: () => {} };
+  const step = gossip.verifyOutgoing ? "2" : "1";
+  const check = (): void => setTag(lan, KEY_STEP_TAG, admission.leavesAclsOpen ? step : undefined);
+  const pauseMs = (): number =>
+    getDelayUntilNextPeriodMs(clock.now(), CERTIFICATE_CHECK_INTERVAL_MS);
+  const job = jobs.add({ name: "gossip key check" });
+  const task = new RecurringTask({ clock, job, run: check, pauseMs, failed: crashOnBug });
+  task.next(0);
   return task;
 }
 

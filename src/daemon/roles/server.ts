@@ -29,10 +29,12 @@ import { startBackups } from "./backups/start-backups.ts";
 import { AutoConfigServer } from "./certificates/auto-config-server.ts";
 import { registerRpcCertificateMetrics } from "./certificates/certificate-metrics.ts";
 import { serveCertificateRequests } from "./certificates/certificate-signer.ts";
+import { ComparedSettingsTracker } from "./compared-settings.ts";
 import { startAgentComponents } from "./components.ts";
 import { WanDatacenterRouter } from "./datacenters.ts";
 import { ServerHistory } from "./history/server-history.ts";
 import { bootstrapAlone } from "./history/sole-bootstrap.ts";
+import { HeldTokenWatcher } from "./jobs/held-tokens.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveAsServer } from "./membership/leave.ts";
 import { GossipMemberSource, toLanPoolMember } from "./membership/member-source.ts";
@@ -46,7 +48,11 @@ import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RequestLimiter } from "./request-limits.ts";
 import { createRunMarker } from "./run-marker.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
-import { reportCertificateExpiry, reportCertificateFault } from "./self-reports.ts";
+import {
+  reportCertificateExpiry,
+  reportCertificateFault,
+  reportUnenforcedKey,
+} from "./self-reports.ts";
 import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
 import { createSnapshotFiles } from "./snapshot-files.ts";
@@ -89,7 +95,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     security.attach(rpc);
     admission.attachRpc(rpc);
     scope.use(registerRpcCertificateMetrics(security, platform));
-    const own: { tokens?: AgentTokenStore; server?: Server } = {};
+    const own: LateParts = {};
     const getCondition = (): Server["condition"] => own.server?.condition ?? STARTING;
     scope.use(authorizePeers(config, { rpc, hub, security }, getCondition));
     const autoConfigServer = await AutoConfigServer.open(config, platform.clock);
@@ -100,10 +106,9 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
     const pools = await startPools(options, { id, rpc, hub, raft, admission, scope });
     await checkUpgradeIsSupported({ storage, raft, rpc, lan: pools?.lan, clock: platform.clock });
     stopping.checkpoint();
-    const reporting = { ...config, clock: platform.clock, jobs: platform.jobs };
-    for (const report of [reportCertificateExpiry, reportCertificateFault])
-      if (pools !== undefined) scope.use(report(pools.lan, security, reporting));
+    if (pools !== undefined) startSelfReports(options, pools, { security, admission }, scope);
     const lan = pools?.lan;
+    const compared = new ComparedSettingsTracker(config, admission, platform.clock);
     const stored = await readEpochFile(platform.files, config.dataDir);
     const historyParts = { storage, raft, rpc, pools, stored, state: hub.state, scope };
     const history = new ServerHistory(options, { ...historyParts, listJoinAddresses: joins.list });
@@ -118,10 +123,11 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         requestLimiter,
         admission,
         history,
+        compared,
         uncleanRestarts: marker?.uncleanRestarts,
         joins,
         awaitsRestore: () => restoreGate.isClosed,
-        replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
+        own,
       }),
     );
     own.server = server;
@@ -153,13 +159,14 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
       security,
       admission,
       requestLimiter,
+      compared,
     });
     own.tokens = node.tokens;
     await startBackups(options, { server, raft, hub, scope });
     autoConfigServer?.begin(node.backend, pools?.lan);
-    const serverParts = { backends, security, rpc };
-    node.opened(await startAgentComponents(node, options, scope, serverParts));
+    node.opened(await startAgentComponents(node, options, scope, { backends, security, rpc }));
     stopping.checkpoint();
+    own.heldTokens = scope.use(new HeldTokenWatcher(node, platform));
     if (pools !== undefined)
       await startConfiguredJoins({
         config,
@@ -209,6 +216,18 @@ function startRpc(
 
 const STARTING: Server["condition"] = { hasCaughtUp: false, knowsLeader: false };
 
+function startSelfReports(
+  { config, platform }: NodeOptions,
+  { lan }: GossipPools,
+  { security, admission }: Pick<ServerComponents, "security" | "admission">,
+  scope: Scope,
+): void {
+  const reporting = { ...config, clock: platform.clock, jobs: platform.jobs };
+  scope.use(reportCertificateExpiry(lan, security, reporting));
+  scope.use(reportCertificateFault(lan, security, reporting));
+  scope.use(reportUnenforcedKey(lan, admission, config.gossip, platform));
+}
+
 function authorizePeers(
   config: RuntimeConfig,
   { rpc, hub, security }: Pick<ServerComponents, "rpc" | "hub" | "security">,
@@ -235,6 +254,14 @@ interface ServerComponents {
   readonly security: AgentTlsManager;
   readonly admission: PeerAdmission;
   readonly requestLimiter: RequestLimiter;
+  readonly compared: ComparedSettingsTracker;
+}
+
+/** The parts that start after the components that use them. */
+interface LateParts {
+  server?: Server;
+  tokens?: AgentTokenStore;
+  heldTokens?: HeldTokenWatcher;
 }
 
 function buildServer(
@@ -247,13 +274,14 @@ function buildServer(
     pools,
     requestLimiter,
     admission,
-    replicationToken,
+    own,
     joins,
     awaitsRestore,
     uncleanRestarts,
     history,
+    compared,
   }: Omit<ServerComponents, "server" | "stopping" | "security"> & {
-    readonly replicationToken: () => string;
+    readonly own: LateParts;
     readonly joins: RpcJoinAddresses;
     readonly awaitsRestore: () => boolean;
     readonly uncleanRestarts: ServerSettings["uncleanRestarts"];
@@ -277,13 +305,18 @@ function buildServer(
       ...buildServerSettings(config, {
         id: storage.id,
         files: platform.files,
-        replicationToken,
+        replicationToken: () => (own.tokens?.all ?? config.access.tokens).replication,
         issuedToken: options.issuedToken,
       }),
       getBackupKeyFingerprint: () => {
         const key = options.encryption?.masterKey;
         return key === undefined ? "" : getKeyFingerprint(key);
       },
+      getComparedSettings: () => compared.current,
+      getOwnFindings: () => ({
+        refusedAgents: pools?.listRefusedAgents?.() ?? [],
+        dueTokens: own.heldTokens?.due ?? [],
+      }),
       usesSwarmCertificates: identity !== undefined,
       checkMayRunWorkloads: () => admission.checkMayRunWorkloads(),
       logVersion,
@@ -440,6 +473,7 @@ function createRunningNode(
     live,
     security,
     requestLimiter,
+    compared: components.compared,
     setStoreQuota: (limits) => server.setStoreQuota(limits),
     stopping,
     depart,

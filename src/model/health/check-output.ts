@@ -1,5 +1,5 @@
 // A health check's output comes from a workload, and may contain secrets.
-import { listSentenceForms } from "../explanations.ts";
+import { findPart, listSentenceForms } from "../explanations.ts";
 import type { ClusterProblem } from "./overview.ts";
 
 /** Docker's error for a container that was stopped because of its health check. */
@@ -20,6 +20,10 @@ const SENTENCES_WITH_OUTPUT = [
  */
 export function omitCheckOutput<P extends ClusterProblem>(problem: P): P {
   const { Code, Message } = problem;
+  if (Code === "check-flapping") {
+    const Reason = findPart(problem.Reason, "check-flapping");
+    return { ...problem, Message: Reason?.Text ?? "", Reason };
+  }
   const end = Code === "check-failing" || Code === "maintenance" ? 0 : findOutputStart(Message);
   if (end === Message.length) return problem;
   return { ...problem, Message: Message.slice(0, end).replace(/(: | \()$/, ""), Reason: undefined };

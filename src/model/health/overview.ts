@@ -120,8 +120,8 @@ export interface ClusterProblem {
   /** A warning needs attention, but the service or cluster still works. */
   readonly Severity: "critical" | "warning";
   /**
-   * The name of the affected service. It is a catalog service for `check-failing` and
-   * `service-lost`, and an orchestrated service otherwise.
+   * The name of the affected service. It is a catalog service for `check-failing`,
+   * `check-flapping` and `service-lost`, and an orchestrated service otherwise.
    */
   readonly Service: string;
   readonly Node: string;
@@ -141,7 +141,7 @@ export interface ClusterProblem {
   readonly MayBeOlder?: true;
   /** True if the failure is only history, because all replicas have been ready again for a while. */
   readonly Recovered?: boolean;
-  /** True if the failed job no longer exists, and therefore has no page. */
+  /** True if the failed job, or the node in maintenance, no longer exists, and therefore has no page. */
   readonly Deleted?: boolean;
   /** The ID of the problem that caused this one, such as that of a node that is down. */
   readonly CausedBy?: string;
@@ -166,7 +166,7 @@ export interface ClusterProblem {
   /** The service's ready and desired tasks, or its ready and registered instances. */
   readonly Ready?: number;
   readonly Desired?: number;
-  /** The check's name, for `check-failing`. */
+  /** The check's name, for `check-failing` and `check-flapping`. */
   readonly Check?: string;
   /** True if a service's `check-failing` is a warning, although one of its checks is critical. */
   readonly HasCriticalCheck?: true;
@@ -178,6 +178,12 @@ export interface ClusterProblem {
   readonly Volume?: string;
   /** The receiver of notifications, for `receiver-failing`. */
   readonly Receiver?: string;
+  /** The token's accessor ID, for `token-expiring` and `token-expired`. */
+  readonly Token?: string;
+  /** The token's description, if it is known and the caller has `acl:read`. */
+  readonly TokenDescription?: string;
+  /** True while notifications and alerts wait, because a rolling change may be under way. */
+  readonly InGracePeriod?: true;
 }
 
 /** A problem as the API reports it. */

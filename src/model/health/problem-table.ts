@@ -13,7 +13,7 @@ export interface ProblemDefinition {
   /** True if the problem's task has run, so that its log may show the cause. */
   readonly hasLogs?: true;
   /** The page of the UI that shows the cause, if it is not the page of the subject. */
-  readonly page?: "routes";
+  readonly page?: "routes" | "cluster";
   /** The next step for a node or the cluster without a safe remedy. Defaults to reading the log. */
   readonly inspection?: { readonly command: string; readonly onNode?: true };
 }
@@ -124,6 +124,45 @@ const PROBLEMS = {
     area: "cluster",
     meaning: "Live servers have unrelated [timelines](operations.md#timelines)",
   },
+  "access-differs": {
+    title: "Servers disagree about access",
+    area: "cluster",
+    meaning: "A setting that decides who may read [differs](#settings-that-differ) between servers",
+  },
+  "settings-differ": {
+    title: "Server settings differ",
+    area: "cluster",
+    meaning: "Another security setting or a quota [differs](#settings-that-differ) between servers",
+  },
+  "gossip-key-unenforced": {
+    title: "Gossip key not enforced",
+    area: "cluster",
+    meaning:
+      "ACLs deny by default, but any machine can evade them, because the [gossip key](security.md#gossip-keys) is not enforced yet",
+  },
+  "node-id-cloned": {
+    title: "Cloned node ID",
+    area: "cluster",
+    meaning: "An agent is [refused](#refused-agents), because a running member has its node ID",
+    page: "cluster",
+  },
+  "datacenter-wrong": {
+    title: "Wrong datacenter",
+    area: "cluster",
+    meaning: "An agent is [refused](#refused-agents), because it has another `datacenter`",
+    page: "cluster",
+  },
+  "token-expiring": {
+    title: "Token expires soon",
+    area: "cluster",
+    meaning: "An ACL token that is in use [expires soon](#tokens-that-expire)",
+    cause: "token-expired",
+  },
+  "token-expired": {
+    title: "Token expired",
+    area: "cluster",
+    meaning: "An ACL token has [expired](#tokens-that-expire), and is still in use",
+  },
   "snapshot-ignored": {
     title: "Snapshot not loaded",
     area: "cluster",
@@ -189,10 +228,22 @@ const PROBLEMS = {
     meaning:
       "A health check fails. For a [service](services.md#the-health-of-a-service), this is critical only if no instance is ready",
   },
+  "check-flapping": {
+    title: "Health check flapping",
+    area: "cluster",
+    meaning: "A health check [keeps changing](#flapping-checks) its status",
+    cause: "check-failing",
+  },
   maintenance: {
     title: "Planned maintenance",
     area: "cluster",
     meaning: "A node or an instance is in [maintenance mode](services.md#maintenance-mode)",
+  },
+  "maintenance-orphaned": {
+    title: "Maintenance of a missing node",
+    area: "cluster",
+    meaning:
+      "A [maintenance](services.md#maintenance-mode) is still in force, although its node has not been in the catalog for 72 hours",
   },
   "service-lost": {
     title: "No instance left",

@@ -17,6 +17,7 @@ export function getProblemId(problem: ClusterProblem): string {
   const { Code, Service, Node, Resource, Volume, Receiver } = problem;
   const cause = getCause(Code);
   if (Receiver !== undefined) return `receiver/${Receiver}/${cause}`;
+  if (problem.Token !== undefined) return `token/${problem.Token}/${cause}`;
   if (Volume !== undefined) return `volume/${Volume}/${cause}`;
   if (Resource !== undefined) return `${Resource.replace(" ", "/")}/${cause}`;
   if (Service !== "") return `service/${Service}/${cause}`;
@@ -51,7 +52,7 @@ export function applyProblems<C extends ServiceCondition | null>(
 export interface ProblemText {
   /** For example, `Crash loop`. */
   readonly title: string;
-  /** The name of the service, node, volume or Kubernetes object, or `cluster`. */
+  /** The name of the service, node, volume, token or Kubernetes object, or `cluster`. */
   readonly subject: string;
   /** The subject, title and facts, such as `web: Crash loop (on node-1, exit code 3)`. */
   readonly headline: string;
@@ -68,7 +69,8 @@ export function describeProblem(
   const isEmpty = findPart(problem.Reason, "data-awaiting-peers", "data-awaiting-restore");
   const title =
     Code === "data-damaged" && isEmpty ? EMPTY_SERVER_TITLE : getProblemDefinition(Code).title;
-  const subject = problem.Receiver ?? Volume ?? Resource ?? (Service || Node || "cluster");
+  const subject =
+    problem.Receiver ?? problem.Token ?? Volume ?? Resource ?? (Service || Node || "cluster");
   const facts = listFacts(problem).join(", ");
   const effects = describeEffects(Effects, Remedies);
   return {
@@ -113,6 +115,7 @@ function listFacts(problem: ClusterProblem): readonly string[] {
   const { Service, Node, Count, Check, Image, Container, MemoryBytes, ExitCode } = problem;
   const { Ready, Desired } = problem;
   return [
+    problem.TokenDescription,
     Check,
     Image,
     Container && `container ${Container}`,
@@ -134,7 +137,9 @@ function getProblemPath(problem: ClusterProblem): string {
   const { Code, Service, Node, TaskID, Container, PreviousRun } = problem;
   if (problem.Volume !== undefined) return `volumes/${encodeURIComponent(problem.Volume)}`;
   if (problem.Deleted === true) return "overview";
+  if (problem.Token !== undefined) return "acls/tokens";
   const { page } = getProblemDefinition(Code);
+  if (page === "cluster") return page;
   if (page !== undefined && (Service || problem.Resource || !Node)) return page;
   if (Service === "") {
     if (Node !== "") return `nodes/${encodeURIComponent(Node)}/health-checks`;

@@ -2,6 +2,7 @@ import type { RaftConfigurationServer } from "../../cluster/raft/index.ts";
 import type { ServerStats } from "../../model/index.ts";
 import { KVORUM_VERSION, LOG_VERSION } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
+import { getServerFindings } from "../overview/findings.ts";
 import { listKnownWarnings } from "../overview/known-warnings.ts";
 import { listLocalProblems } from "../overview/local-problems.ts";
 import { listPoorLinks } from "../overview/poor-links.ts";
@@ -80,6 +81,7 @@ export function getServerStats(context: ServerContext): ServerStats {
     ...(settings.schedulesBackups && {
       backupKeyFingerprint: settings.getBackupKeyFingerprint?.(),
     }),
+    ...getServerFindings(context),
     hasWarnings: listKnownWarnings(context).length > 0,
     // A server that has lost its data must not pass for a new one, which could bootstrap a cluster.
     empty: status.lastLogIndex === 0 && context.raft.fault === undefined,

@@ -23,6 +23,9 @@ interface WatchGroup extends OutcomeObserver {
   count: number;
 }
 
+/** Returns the accessor ID of the token that an agent's call presents, or `undefined` without ACLs. */
+type TokenIdentifier = (secret: string, agent: string, method: MethodName) => string | undefined;
+
 type NameReaders = {
   readonly [M in MethodName]?: (request: MethodRequest<M>) => string | undefined;
 };
@@ -47,7 +50,7 @@ const SERVICE_READERS: NameReaders = {
 /** Counts the calls that enter the cluster at this server. It keeps no token's secret. */
 export class LoadTracker implements Disposable {
   readonly #clock: Clock;
-  readonly #findAccessorId: (secret: string) => string | undefined;
+  readonly #identifyToken: TokenIdentifier;
   readonly #counters: Readonly<Record<LoadGroup, CallCounter>> = {
     Tokens: new CallCounter(),
     Agents: new CallCounter(),
@@ -60,9 +63,9 @@ export class LoadTracker implements Disposable {
   #countedSince: number;
   #timer: Disposable;
 
-  constructor(clock: Clock, findAccessorId: (secret: string) => string | undefined) {
+  constructor(clock: Clock, identifyToken: TokenIdentifier) {
     this.#clock = clock;
-    this.#findAccessorId = findAccessorId;
+    this.#identifyToken = identifyToken;
     this.#countedSince = clock.now();
     this.#timer = this.#beginPeriod();
   }
@@ -76,7 +79,7 @@ export class LoadTracker implements Disposable {
       call: (method, request, onCancel) => {
         const { options } = request as { readonly options?: Partial<ReadOptions> };
         const { isReadOnly, canBlock } = RPC_METHODS[method];
-        const Tokens = options && this.#findAccessorId(options.token ?? "");
+        const Tokens = options && this.#identifyToken(options.token ?? "", Agents, method);
         const Prefixes = PREFIX_READERS[method]?.(request);
         const Services = SERVICE_READERS[method]?.(request)?.slice(0, MAX_NAME_LENGTH);
         counters.Tokens.add(Tokens, isReadOnly);

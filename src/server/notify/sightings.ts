@@ -27,7 +27,8 @@ export interface Sighting {
 
 /**
  * Converts the overview's problems to sightings. A problem that has recovered has ended, as it has
- * for `kvorum status`. One that is listed as the effect of another is inactive.
+ * for `kvorum status`. One that is listed as the effect of another, or is in its grace period, is
+ * inactive.
  */
 export function* listSightings(problems: readonly ReportedProblem[]): Generator<void, Sighting[]> {
   const sightings = new Map<string, Sighting>();
@@ -36,7 +37,7 @@ export function* listSightings(problems: readonly ReportedProblem[]): Generator<
       const aliases = listAliases(problem);
       sightings.set(problem.ID, {
         ...toNotifiedVersions(problem),
-        isActive: true,
+        isActive: problem.InGracePeriod !== true,
         aliases,
         affected: listAffectedServices(problem),
       });

@@ -1,4 +1,6 @@
 // Turns the catalog's failing checks into one problem for each node and each service.
+
+import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import { redactUrlQueries } from "../../lib/util/net/redact-url.ts";
 import { quoteShellWord } from "../../lib/util/shell.ts";
 import {
@@ -10,6 +12,7 @@ import {
   isHttpOrTcpCheck,
   isMaintenanceCheck,
   isManagedInstance,
+  joinExplanations,
   type LostService,
   type OverviewNode,
   SERF_CHECK_ID,
@@ -17,6 +20,8 @@ import {
 } from "../../model/index.ts";
 import { TASK_CHECK_NAME } from "../../model/workload/index.ts";
 import type { StateStore } from "../state/index.ts";
+import type { CheckChanges } from "./flapping-checks.ts";
+import { formatMaintenanceEnd } from "./maintenance-problems.ts";
 import { visitRows } from "./visit-rows.ts";
 
 interface CheckEvidence {
@@ -24,6 +29,7 @@ interface CheckEvidence {
   readonly failing: readonly Check[];
   /** The checks that no agent runs, which count as failing. */
   readonly unattended: readonly Check[];
+  readonly flapping: readonly CheckChanges[];
   readonly nodes: readonly OverviewNode[];
   /** Whether to skip the checks of tasks, because the orchestrator reports them. */
   readonly omitsTasks: boolean;
@@ -39,7 +45,7 @@ export function* listCheckProblems(
   evidence: CheckEvidence,
 ): Generator<void, readonly ClusterProblem[]> {
   const { canRead } = evidence;
-  const faults = yield* collectFaults(evidence);
+  const faults = yield* collectFaults(view, evidence);
   const byId = new Map<string, ClusterProblem>();
   for (const [{ serviceId }, fault] of faults) {
     // A node's maintenance and its failing checks have different IDs, so neither hides the other.
@@ -61,17 +67,18 @@ export function* listCheckProblems(
 }
 
 /**
- * Builds a problem for each failing check, except on restarting nodes. The checks of a node that is
- * down become effects of that outage. Maintenance is shown in either case.
+ * Builds a problem for each failing or flapping check, except on restarting nodes. The checks of a
+ * node that is down become effects of that outage. Maintenance is shown in either case.
  */
-function* collectFaults(evidence: CheckEvidence): Generator<void, Faults> {
+function* collectFaults(view: StateStore, evidence: CheckEvidence): Generator<void, Faults> {
+  const flapping = yield* findFlappingChecks(view, evidence);
   const conditions = new Map(evidence.nodes.map(({ Name, Condition }) => [Name, Condition]));
   const down = new Set(
     evidence.nodes.flatMap(({ Name, Status }) => (Status === "down" ? Name : [])),
   );
   const unattended = new Set(evidence.unattended);
   const faults = new Map<Check, ClusterProblem>();
-  for (const check of [...evidence.failing, ...unattended]) {
+  for (const check of new Set([...evidence.failing, ...unattended, ...flapping.keys()])) {
     yield;
     if (isMaintenanceCheck(check.checkId)) {
       faults.set(check, buildMaintenanceProblem(check));
@@ -81,6 +88,11 @@ function* collectFaults(evidence: CheckEvidence): Generator<void, Faults> {
     const isDown = down.has(check.node) || condition === "down";
     if (condition === "restarting" && !isDown) continue;
     if (evidence.omitsTasks && check.name === TASK_CHECK_NAME) continue;
+    const changes = flapping.get(check);
+    if (changes !== undefined && !unattended.has(check)) {
+      if (!isDown) faults.set(check, buildFlappingProblem(check, changes));
+      if (!isDown || check.status === "passing") continue;
+    }
     const fault = buildCheckProblem(check, isDown);
     const cause = isDown && {
       CausedBy: getProblemId({ ...fault, Code: "node-down", Service: "" }),
@@ -94,6 +106,22 @@ function* collectFaults(evidence: CheckEvidence): Generator<void, Faults> {
     faults.set(check, { ...fault, ...cause, ...remedy, ...notRun });
   }
   return faults;
+}
+
+/** Returns the rows of the readable checks that flap, even if they pass at the moment. */
+function* findFlappingChecks(
+  { health }: StateStore,
+  { flapping, canRead }: CheckEvidence,
+): Generator<void, ReadonlyMap<Check, CheckChanges>> {
+  const found = new Map<Check, CheckChanges>();
+  for (const changes of flapping) {
+    yield;
+    const check = health.findCheck(changes.node, changes.checkId);
+    if (check === undefined || !canRead("node", check.node)) continue;
+    if (check.serviceName === "" || canRead("service", check.serviceName))
+      found.set(check, changes);
+  }
+  return found;
 }
 
 /** Returns the readable services that have a failing check, or an instance on a critical node. */
@@ -182,14 +210,16 @@ function listInstanceFaults(
 
 /**
  * Adds a fault to a group, which shows its most severe fault. At equal severity, a root cause takes
- * precedence over an effect, and any failure over maintenance.
+ * precedence over an effect, flapping over a steady failure, and any failure over maintenance.
  */
 function mergeFaults(group: ClusterProblem | undefined, fault: ClusterProblem): ClusterProblem {
   if (group === undefined) return fault;
   const getRank = ({ Code, Severity, CausedBy }: ClusterProblem): number =>
     Code === "maintenance"
       ? -1
-      : (Severity === "critical" ? 2 : 0) + (CausedBy === undefined ? 1 : 0);
+      : (Severity === "critical" ? 4 : 0) +
+        (CausedBy === undefined ? 2 : 0) +
+        (Code === "check-flapping" ? 1 : 0);
   return { ...(getRank(fault) > getRank(group) ? fault : group), Count: group.Count + 1 };
 }
 
@@ -207,10 +237,27 @@ function buildCheckProblem(check: Check, isNodeDown: boolean): ClusterProblem {
   };
 }
 
+function buildFlappingProblem(check: Check, changes: CheckChanges): ClusterProblem {
+  const { count: n, since, failure } = changes;
+  const time = formatGoJsonTime(since - (since % 1_000));
+  const subject = check.serviceName ? `-service=${quoteShellWord(check.serviceName)} ` : "";
+  const command = `kvorum events -kind=check ${subject}-node=${quoteShellWord(check.node)}`;
+  const reason = joinExplanations([
+    explain("check-flapping", { n, time }),
+    failure !== "" && explain("check-last-failure", { text: redactUrlQueries(failure) }),
+  ]);
+  return {
+    ...buildCheckProblem(check, false),
+    Code: "check-flapping",
+    ...toProblemText(reason),
+    Since: since,
+    Remedies: [explain("fix-inspect", { command }), explain("fix-flapping")],
+  };
+}
+
 /** An operator has requested maintenance mode, so it is a warning, as a drain is. */
 function buildMaintenanceProblem({ node, serviceId, serviceName, notes }: Check): ClusterProblem {
-  const instance = serviceId === "" ? "" : ` -service=${quoteShellWord(serviceId)}`;
-  const command = `kvorum maint -disable -node=${quoteShellWord(node)}${instance}`;
+  const command = formatMaintenanceEnd(node, serviceId);
   return {
     Code: "maintenance",
     Severity: "warning",

@@ -4,10 +4,12 @@ import type { Clock } from "../../lib/platform/index.ts";
 import { memoizeByObject } from "../../lib/util/memoize.ts";
 import {
   MAX_WARNINGS_PER_AGENT,
+  type MethodRequest,
   WARNING_REPORT_INTERVAL_MS,
   type WarningReport,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
+import { recordClientFindings } from "./findings.ts";
 
 /** Outlasts one lost report. */
 const REPORT_LIFETIME_MS = 2.5 * WARNING_REPORT_INTERVAL_MS;
@@ -26,7 +28,7 @@ class ClientWarningStore {
 
   record({ node, warnings: all }: WarningReport): void {
     this.#reports.delete(node);
-    if (this.list().length >= MAX_REPORTS) return;
+    if (all.length === 0 || this.list().length >= MAX_REPORTS) return;
     const warnings = all.slice(0, MAX_WARNINGS_PER_AGENT).map(({ key, text, count }) => ({
       key: key.slice(0, MAX_TEXT_LENGTH),
       text: text.slice(0, MAX_TEXT_LENGTH),
@@ -50,12 +52,12 @@ const getClientWarnings = memoizeByObject(
 /** Stores a report, unless it claims the name of another member. */
 export function recordClientWarnings(
   context: ServerContext,
-  report: WarningReport & { readonly agentId: string },
+  report: MethodRequest<"Internal.ReportWarnings">,
 ): void {
-  if (
-    context.members.members().some(({ id, name }) => id === report.agentId && name === report.node)
-  )
-    getClientWarnings(context).record(report);
+  const { agentId, node } = report;
+  if (!context.members.members().some(({ id, name }) => id === agentId && name === node)) return;
+  getClientWarnings(context).record(report);
+  recordClientFindings(context, node, report);
 }
 
 /** Returns the repeated warnings of this server and of its clients, without ACLs. */

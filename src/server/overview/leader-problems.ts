@@ -6,6 +6,7 @@ import {
   type ClusterProblem,
   type Explanation,
   explain,
+  getProblemId,
   toProblemText,
   type WriteOptions,
 } from "../../model/index.ts";
@@ -13,6 +14,7 @@ import type { ServerContext } from "../context.ts";
 import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "../limits.ts";
 import { listQuotaProblems } from "../quota/problems.ts";
 import type { OrchestratorService } from "../workloads/orchestrator-service.ts";
+import { listFindingProblems } from "./findings.ts";
 import { listOwnJobProblems } from "./job-problems.ts";
 import { listLocalProblems, listReportedProblems } from "./local-problems.ts";
 import { surveyServers } from "./server-survey.ts";
@@ -28,6 +30,7 @@ export async function listLeaderProblems(
     ...listLocalProblems(context),
     ...(context.leadership.isLeader ? listOwnJobProblems(context) : []),
     ...context.replication.peerStats.flatMap((stats) => listReportedProblems(context, stats)),
+    ...listFindingProblems(context, context.replication.peerStats),
     ...listBackupProblems(context),
     ...((await orchestrator?.listNodeProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),
     ...((await orchestrator?.listRequestProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),
@@ -81,12 +84,17 @@ export async function fetchClusterReport(
     fetchLeaderReport(context, orchestrator, options),
     wantsSurvey ? surveyServers(context) : undefined,
   ]);
-  if (isCommitting(report)) return { ...report, ...(wanted && { survey: wanted }) };
-  const survey = wanted ?? (await surveyServers(context));
-  const reported = survey.flatMap(({ stats }) =>
-    stats && options ? listReportedProblems(context, stats) : [],
-  );
-  return { ...report, survey, problems: [...reported, ...report.problems] };
+  const survey = wanted ?? (isCommitting(report) ? undefined : await surveyServers(context));
+  if (survey === undefined) return report;
+  const answers = options ? survey.flatMap(({ stats }) => stats ?? []) : [];
+  const reported = isCommitting(report)
+    ? []
+    : answers.flatMap((stats) => listReportedProblems(context, stats));
+  // The leader may be too old to judge the findings, or may refuse a token that this server accepts.
+  const known = new Set(report.isLeaderSilent ? [] : report.problems.map(getProblemId));
+  const found = options ? listFindingProblems(context, answers) : [];
+  const added = found.filter((problem) => !known.has(getProblemId(problem)));
+  return { ...report, survey, problems: [...reported, ...added, ...report.problems] };
 }
 
 /** Asks the leader about replication and, given a caller's `options`, for its problems. */

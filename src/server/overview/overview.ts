@@ -39,6 +39,7 @@ import { selectTenantWorkloads } from "../workloads/tenant-overview.ts";
 import { listCheckProblems } from "./check-problems.ts";
 import { omitJobsDuringOutages } from "./job-problems.ts";
 import { fetchClusterReport, listLeaderProblems } from "./leader-problems.ts";
+import { listAbsentMaintenanceProblems } from "./maintenance-problems.ts";
 import { addNextStep } from "./next-step.ts";
 import { addNodeChecks } from "./node-checks.ts";
 import { adviseForRunningAgent, listNodeNotes } from "./node-notes.ts";
@@ -262,6 +263,7 @@ async function inspectCluster(
     listCheckProblems(view, {
       failing,
       unattended,
+      flapping: context.flappingChecks.list(),
       nodes,
       canRead,
       omitsTasks: summary !== undefined,
@@ -277,12 +279,19 @@ async function inspectCluster(
           ...(quotaProblems.length > 0 ? quotaProblems : listQuotaProblems(context.quota)),
           ...listReceiverProblems(context),
           ...listHistoryProblems(context),
+          ...context.keyRollout.listProblems(
+            context.members.members(),
+            context.platform.clock.now(),
+          ),
         ]
       : []),
     ...listAgentDownProblems(context, agents),
     ...scheduled.problems,
     ...otherProblems.filter((problem) => !isQuotaProblem(problem)),
     ...checkProblems,
+    ...(await slices.drive(
+      listAbsentMaintenanceProblems(view, canRead, context.platform.clock.wall()),
+    )),
   ];
   const running = findRunningServers(listAnsweringServers(context, evidence), failing);
   const restated = found.map((each) =>

@@ -72,13 +72,20 @@ export function listInterfaces({ host: address }: WorldAgent): readonly NetInter
   ];
 }
 
-/** Loads configuration files with the product's loader. Later files take precedence. */
+/**
+ * Loads configuration files with the product's loader. Later files take precedence, and a top-level
+ * `null` removes a key from all files, because the loader would concatenate lists.
+ */
 export function loadSettings(
   agent: WorldAgent,
   files: readonly Settings[],
   override: ConfigOverride | undefined,
 ): Promise<RuntimeConfig> {
-  const texts = new Map(files.map((file, at) => [`/etc/${at}.json`, JSON.stringify(file)]));
+  const format = (file: Settings): string => {
+    const kept = Object.entries(file).filter(([key]) => files.every((each) => each[key] !== null));
+    return JSON.stringify(Object.fromEntries(kept));
+  };
+  const texts = new Map(files.map((file, at) => [`/etc/${at}.json`, format(file)]));
   return loadConfig({
     flags: new Map([["config-file", [...texts.keys()]]]),
     files: {

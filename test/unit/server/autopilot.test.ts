@@ -146,6 +146,7 @@ class Leader {
       verifier: {},
       leadership: { view: {} },
       replication: { peerStats: [], getHealth: () => this.replication },
+      presentedTokens: { list: () => [] },
       settings: this.settings,
       platform: { clock: this.clock, jobs: new JobSupervisor(this.clock), log: {} },
       logger: createWarningLog(this.warnings),

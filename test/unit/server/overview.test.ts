@@ -13,9 +13,12 @@ import { filterLeaderProblems } from "../../../src/server/access/leader-problems
 import type { ServerContext } from "../../../src/server/context.ts";
 import { MAX_PROBLEM_EFFECTS } from "../../../src/server/limits.ts";
 import { listSightings } from "../../../src/server/notify/sightings.ts";
+import { FlappingCheckTracker } from "../../../src/server/overview/flapping-checks.ts";
 import { listLeaderProblems } from "../../../src/server/overview/leader-problems.ts";
 import { listClusterProblems, readClusterOverview } from "../../../src/server/overview/overview.ts";
+import { PresentedTokenTracker } from "../../../src/server/overview/presented-tokens.ts";
 import { ProblemStartTracker } from "../../../src/server/overview/problem-starts.ts";
+import { KeyRolloutTracker } from "../../../src/server/overview/unenforced-key.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
 import type { OrchestratorService } from "../../../src/server/workloads/orchestrator-service.ts";
 import { until } from "../../support/until.ts";
@@ -73,7 +76,7 @@ describe("the overview of a cluster without the orchestrator", () => {
       verifier: {},
       leadership: { view: {} },
       replication: { peerStats: [], getHealth: () => ({ isStalled: false, followers: {} }) },
-      problemStarts: new ProblemStartTracker(),
+      ...createTrackers(),
       computedReads: new FairQueue("computed", realClock),
       quota: {
         memory: { getStatus: () => ({ level: "ok" }) },
@@ -104,6 +107,18 @@ describe("the overview of a cluster without the orchestrator", () => {
   });
 });
 
+function createTrackers() {
+  return {
+    problemStarts: new ProblemStartTracker(),
+    flappingChecks: new FlappingCheckTracker(realClock),
+    keyRollout: new KeyRolloutTracker(),
+    presentedTokens: new PresentedTokenTracker(
+      new StateStore({ pause: async () => undefined }),
+      realClock,
+    ),
+  };
+}
+
 function createLeaderContext(state: object): ServerContext {
   return {
     platform: { clock: realClock, jobs: new JobSupervisor(realClock) },
@@ -112,7 +127,7 @@ function createLeaderContext(state: object): ServerContext {
     settings: {},
     leadership: { view: {} },
     replication: { peerStats: [], getHealth: () => ({ isStalled: false, followers: {} }) },
-    problemStarts: new ProblemStartTracker(),
+    ...createTrackers(),
     quota: {
       memory: { getStatus: () => ({ level: "ok" }) },
       tenants: { findFullTenant: () => undefined },

@@ -33,6 +33,7 @@ async function listProblems(
   const steps = listCheckProblems(store, {
     failing: store.health.state("critical", {}).value,
     unattended: [],
+    flapping: [],
     nodes: nodes as OverviewNode[],
     omitsTasks: true,
     canRead: (_resource, name) => name !== hidden,

@@ -18,6 +18,10 @@ export interface LanMergeGuardOptions {
   readonly segment?: string;
   /** Called when a server of another cluster is refused. */
   readonly onOtherCluster?: (() => void) | undefined;
+  /** Called when an agent is refused for its datacenter, or because a member has its node ID. */
+  readonly onRefused?:
+    | ((node: MergeCandidate, cause: "datacenter" | "node-id") => void)
+    | undefined;
   /** Returns the pool, or `undefined` if it is not open yet. */
   readonly pool?: () => Pick<GossipService, "member" | "members"> | undefined;
 }
@@ -28,13 +32,23 @@ export interface LanMergeGuardOptions {
  */
 export function createLanMergeGuard(own: LanMergeGuardOptions): MergeGuard {
   const holders = new NodeIdIndex();
+  const reportId = (node: MergeCandidate, reason: string | undefined): string | undefined => {
+    if (reason !== undefined) own.onRefused?.(node, "node-id");
+    return reason;
+  };
   return {
     refuse: (node) =>
       checkDatacenterAndSegment(node, own) ??
-      checkLocalIdConflict(node, own) ??
+      reportId(node, checkLocalIdConflict(node, own)) ??
       checkClusterId(node, own.pool?.(), own.onOtherCluster) ??
-      holders.claim(node, own.pool?.()),
+      reportId(node, holders.claim(node, own.pool?.())),
     refuseList: (nodes) => checkDuplicateIds(nodes),
+    // A clone often has the name of its original too.
+    onNameTaken(node) {
+      const id = node.tags.get("id") ?? "";
+      if (id !== "" && own.pool?.()?.member(node.name)?.tags.get("id") === id)
+        own.onRefused?.(node, "node-id");
+    },
   };
 }
 
@@ -54,8 +68,10 @@ function checkDatacenterAndSegment(
   const { tags } = node;
   const datacenter = tags.get("dc") ?? "";
   const isAgent = tags.get("role") === "node" || isServer(node);
-  if (isAgent && datacenter !== own.datacenter)
+  if (isAgent && datacenter !== own.datacenter) {
+    own.onRefused?.(node, "datacenter");
     return `its datacenter is "${datacenter}", this one is "${own.datacenter}"`;
+  }
   const segment = tags.get("segment") ?? "";
   if (segment !== (own.segment ?? ""))
     return `its segment is "${segment}", this one is "${own.segment ?? ""}"`;

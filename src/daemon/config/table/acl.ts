@@ -1,7 +1,7 @@
 import { boolSetting, durationSetting, stringSetting } from "./entry.ts";
 
 export const ACL_SETTINGS = {
-  enabled: boolSetting("acl.enabled", "Enables access control (ACLs)."),
+  enabled: boolSetting("acl.enabled", "Enables access control (ACLs).", { compared: "access" }),
   defaultPolicy: stringSetting(
     "acl.default_policy",
     "Policy for operations that no rule of the token covers: allow or deny.",
@@ -9,6 +9,9 @@ export const ACL_SETTINGS = {
       default: "allow",
       legacyKey: "acl_default_policy",
       shown: "ACLDefaultPolicy",
+      compared: "access",
+      strictValue: "deny",
+      comparedWith: "acl.enabled",
     },
   ),
   downPolicy: stringSetting(
@@ -18,6 +21,8 @@ export const ACL_SETTINGS = {
       default: "extend-cache",
       legacyKey: "acl_down_policy",
       shown: "ACLDownPolicy",
+      compared: "policy",
+      comparedWith: "acl.enabled",
     },
   ),
   enableKeyListPolicy: boolSetting(
@@ -26,6 +31,8 @@ export const ACL_SETTINGS = {
     {
       legacyKey: "acl_enable_key_list_policy",
       shown: "ACLEnableKeyListPolicy",
+      compared: "access",
+      comparedWith: "acl.enabled",
     },
   ),
   journalValues: boolSetting(
@@ -34,12 +41,14 @@ export const ACL_SETTINGS = {
     {
       default: true,
       own: true,
+      compared: "access",
+      strictValue: false,
     },
   ),
   enableHostPolicy: boolSetting(
     "acl.enable_host_policy",
     "Requires a `host` rule to run programs on agent hosts. When disabled, a token without a `host` rule may run them.",
-    { own: true },
+    { own: true, compared: "access", comparedWith: "acl.enabled" },
   ),
   tokenTtlMs: durationSetting(
     "acl.token_ttl",
@@ -63,6 +72,8 @@ export const ACL_SETTINGS = {
     "Makes servers replicate policies, roles and global tokens from `primary_datacenter`.",
     {
       shown: "ACLTokenReplication",
+      compared: "policy",
+      comparedWith: "acl.enabled",
     },
   ),
 };

@@ -53,6 +53,15 @@ export interface SettingOptions<W extends SettingValue> {
    * Enterprise. Both cause a warning at startup.
    */
   readonly effect?: "none" | "enterprise";
+  /**
+   * Makes `status` report servers on which the setting differs. With `access`, it decides who may
+   * read the store, so a difference is critical. With `policy`, a difference is a warning.
+   */
+  readonly compared?: "access" | "policy";
+  /** The value of an `access` setting that admits fewer callers. The default is `true`. */
+  readonly strictValue?: W;
+  /** The key of a compared setting without which this one has no effect, and is not compared. */
+  readonly comparedWith?: string;
 }
 
 /**

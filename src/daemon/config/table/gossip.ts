@@ -166,6 +166,7 @@ export const GOSSIP_SETTINGS: readonly SettingDefinition[] = [
     {
       flag: "serf-lan-allowed-cidrs",
       shown: "SerfAllowedCIDRsLAN",
+      compared: "policy",
     },
   ),
   stringListSetting(
@@ -174,6 +175,7 @@ export const GOSSIP_SETTINGS: readonly SettingDefinition[] = [
     {
       flag: "serf-wan-allowed-cidrs",
       shown: "SerfAllowedCIDRsWAN",
+      compared: "policy",
     },
   ),
   stringSetting(
@@ -183,6 +185,7 @@ export const GOSSIP_SETTINGS: readonly SettingDefinition[] = [
       flag: "encrypt",
       shown: "EncryptKey",
       secret: true,
+      compared: "access",
     },
   ),
   boolSetting(
@@ -191,11 +194,15 @@ export const GOSSIP_SETTINGS: readonly SettingDefinition[] = [
     {
       default: true,
       shown: "EncryptVerifyIncoming",
+      compared: "access",
+      comparedWith: "encrypt",
     },
   ),
   boolSetting("encrypt_verify_outgoing", "Encrypts outgoing gossip.", {
     default: true,
     shown: "EncryptVerifyOutgoing",
+    compared: "policy",
+    comparedWith: "encrypt",
   }),
   boolSetting("disable_keyring_file", "Does not store the gossip keys in the data directory.", {
     flag: "disable-keyring-file",

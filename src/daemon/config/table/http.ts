@@ -163,16 +163,17 @@ export const LIMIT_SETTINGS = {
     default: 512 * 1024,
     unit: "bytes",
     shown: "KVMaxValueSize",
+    compared: "policy",
   }),
   kvPrefixQuotaBytes: uint64MapSetting(
     "limits.kv_prefix_quota_bytes",
     "Maps key prefixes, without a leading slash, to the size in bytes above which new data under them is refused. With 0, a prefix has no limit. The leader's setting applies, so set it on every server.",
-    { own: true, reloads: true },
+    { own: true, reloads: true, compared: "policy" },
   ),
   storeQuotaBytes: uint64Setting(
     "limits.store_quota_bytes",
     "Size of the store above which writes that add data are refused. With 0, it is derived from the server's memory. The lowest quota among the servers applies.",
-    { unit: "bytes", own: true, reloads: true },
+    { unit: "bytes", own: true, reloads: true, compared: "policy" },
   ),
   txnMaxReqBytes: uint64Setting(
     "limits.txn_max_req_len",
@@ -181,6 +182,7 @@ export const LIMIT_SETTINGS = {
       unit: "bytes",
       default: 512 * 1024,
       shown: "TxnMaxReqLen",
+      compared: "policy",
     },
   ),
 };

@@ -45,7 +45,7 @@ export const REQUEST_LIMIT_SETTINGS = {
   mode: stringSetting(
     "limits.request_limits.mode",
     "What a server does with requests above its rates: `disabled` ignores the rates, `permissive` logs and counts the requests, and `enforcing` also rejects them.",
-    { default: "disabled", reloads: true, later: true },
+    { default: "disabled", reloads: true, later: true, compared: "policy" },
   ),
   readRate: floatSetting(
     "limits.request_limits.read_rate",

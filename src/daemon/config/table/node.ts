@@ -16,6 +16,7 @@ export const NODE_SETTINGS: readonly SettingDefinition[] = [
   stringSetting(
     "primary_datacenter",
     "The authoritative datacenter, from which other datacenters get tokens and settings.",
+    { compared: "policy" },
   ),
   stringSetting(
     "node_name",
@@ -87,6 +88,7 @@ export const GENERAL_SETTINGS = {
     {
       own: true,
       reloads: true,
+      compared: "policy",
     },
   ),
   pidFile: stringSetting("pid_file", "File to write the process ID to.", {

@@ -24,6 +24,7 @@ export const TLS_SETTINGS = {
     {
       reloads: true,
       shown: "VerifyIncomingRPC",
+      compared: "access",
     },
   ),
   verifyOutgoing: boolSetting(
@@ -32,6 +33,7 @@ export const TLS_SETTINGS = {
     {
       reloads: true,
       shown: "VerifyOutgoing",
+      compared: "policy",
     },
   ),
   verifyServerHostname: boolSetting(
@@ -40,6 +42,7 @@ export const TLS_SETTINGS = {
     {
       reloads: true,
       shown: "VerifyServerHostname",
+      compared: "policy",
     },
   ),
   autoEncrypt: boolSetting(
@@ -50,7 +53,7 @@ export const TLS_SETTINGS = {
   givesCertificates: boolSetting(
     "auto_encrypt.allow_tls",
     "Allows this server to issue certificates to client agents that have none.",
-    { reloads: true, shown: "AutoEncryptAllowTLS" },
+    { reloads: true, shown: "AutoEncryptAllowTLS", compared: "policy" },
   ),
   preferOurCiphers: boolSetting(
     "tls_prefer_server_cipher_suites",
@@ -98,6 +101,7 @@ export const RAW_TLS_SETTINGS: readonly SettingDefinition[] = [
     default: "tls12",
     reloads: true,
     shown: "TLSMinVersion",
+    compared: "policy",
   }),
   stringSetting(
     "tls_cipher_suites",
@@ -109,7 +113,7 @@ export const RAW_TLS_SETTINGS: readonly SettingDefinition[] = [
   boolSetting(
     "verify_incoming_https",
     "Requires HTTPS clients to present a certificate signed by a CA in `ca_file` or `ca_path`.",
-    { reloads: true, shown: "VerifyIncomingHTTPS" },
+    { reloads: true, shown: "VerifyIncomingHTTPS", compared: "policy" },
   ),
   ...interfaceSettings("https", "the HTTPS API", { reloads: true }),
   boolSetting(

@@ -18,6 +18,7 @@ import {
   EXTERNAL_CHECKER_TAG,
   type JobReport,
   type JournalPayload,
+  KEY_STEP_TAG,
   OVERDUE_JOBS_TAG,
   parseServingFault,
   RELOAD_FAILURE_TAG,
@@ -188,6 +189,7 @@ export function toLanPoolMember(
   const fault = tags.get(CERTIFICATE_FAULT_TAG);
   const servingFault = parseServingFault(tags.get(SERVING_FAULT_TAG) ?? "");
   const jobReport = readJobReport(tags);
+  const keyStep = Number(tags.get(KEY_STEP_TAG));
   const expiry = tags.get(CERTIFICATE_EXPIRY_TAG) ?? "";
   return {
     id: asNodeId(tags.get("id") ?? ""),
@@ -207,6 +209,7 @@ export function toLanPoolMember(
     ...(/^\d{1,12}$/.test(expiry) && { certificateExpiresAt: Number(expiry) * 1_000 }),
     ...((kind === "https" || kind === "ca") && { certificateKind: kind }),
     ...((fault === "issuer" || fault === "name") && { certificateFault: fault }),
+    ...((keyStep === 1 || keyStep === 2) && { keyStep }),
     ...(jobReport && { jobReport }),
     ...(tags.has(EXTERNAL_CHECKER_TAG) && { runsExternalChecks: true }),
     ...(tags.has(EXTERNAL_ACCESSOR_TAG) && { checkAccessorId: tags.get(EXTERNAL_ACCESSOR_TAG) }),

@@ -13,6 +13,7 @@ import {
   getPoolFilePaths,
   KVORUM_ROLE_TAG,
   LAN_TIMING,
+  type LanMergeGuardOptions,
   loadInitialGossipKeys,
   MAINTENANCE_TAG,
   type MergeGuard,
@@ -36,6 +37,7 @@ import { createOpenAclsError, PeerAdmission, PROVES_KEY_IN_TLS } from "../access
 import { isLoopbackIp } from "../access/peer-networks.ts";
 import type { AgentTlsManager } from "../agent-security.ts";
 import type { GossipPools, NodeOptions, NodePlatform } from "../options.ts";
+import { RefusedAgentLog } from "./refused-agents.ts";
 
 const LAN_ONLY = ["lan"] as const;
 const BOTH_POOLS = ["lan", "wan"] as const;
@@ -67,13 +69,24 @@ export async function openGossipPools(
   try {
     const wanJoinPort = wanPool === undefined ? undefined : parseAddress(wanPool.address).port;
     let refusals = 0;
-    const lanPool = await openPool(
+    let lanPool: GossipService | undefined;
+    const refusedAgents = new RefusedAgentLog(request.platform.clock, () => lanPool);
+    lanPool = await openPool(
       "lan",
       lan,
-      { ...request, onOtherCluster: () => refusals++ },
+      {
+        ...request,
+        onOtherCluster: () => refusals++,
+        onRefused: (node, cause) => refusedAgents.record(node, cause),
+      },
       wanJoinPort,
     );
-    const pools = { lan: lanPool, wan: wanPool, countClusterRefusals: () => refusals };
+    const pools = {
+      lan: lanPool,
+      wan: wanPool,
+      countClusterRefusals: () => refusals,
+      listRefusedAgents: () => refusedAgents.list(),
+    };
     request.admission.attachPools(pools);
     return pools;
   } catch (error) {
@@ -132,10 +145,10 @@ export async function listSavedMembers({ config, platform }: NodeOptions): Promi
 async function openPool(
   kind: PoolKind,
   pool: GossipPoolSettings,
-  request: OpenGossipPoolsOptions & { readonly onOtherCluster?: () => void },
+  request: OpenGossipPoolsOptions & Pick<LanMergeGuardOptions, "onOtherCluster" | "onRefused">,
   wanJoinPort?: number,
 ): Promise<GossipService> {
-  const { config, platform, id, admission, onOtherCluster } = request;
+  const { config, platform, id, admission, onOtherCluster, onRefused } = request;
   const { datacenter, nodeName, dataDir, devMode, gossip } = config;
   const files = dataDir === "" ? undefined : getPoolFilePaths(dataDir, kind);
   if (files !== undefined)
@@ -152,7 +165,14 @@ async function openPool(
   const { verifyIncoming, verifyOutgoing } = gossip;
   const guard =
     kind === "lan"
-      ? createLanMergeGuard({ datacenter, name: nodeName, id, pool: () => opened, onOtherCluster })
+      ? createLanMergeGuard({
+          datacenter,
+          name: nodeName,
+          id,
+          pool: () => opened,
+          onOtherCluster,
+          onRefused,
+        })
       : createWanMergeGuard();
   const findSourceRefusal = (ip: string): string | undefined =>
     admission.findAddressRefusal(kind, ip);
@@ -241,12 +261,11 @@ function restrictToNetworks(
   findAddressRefusal: (ip: string) => string | undefined,
   guard: MergeGuard,
 ): MergeGuard {
-  const { refuseList } = guard;
   return {
+    ...guard,
     refuse: (node) =>
       networks.length === 0 || networks.some((network) => isInNetwork(node.ip, network))
         ? (findAddressRefusal(node.ip) ?? guard.refuse(node))
         : `its address ${node.ip} is in none of the allowed networks`,
-    ...(refuseList === undefined ? {} : { refuseList: (nodes) => refuseList(nodes) }),
   };
 }

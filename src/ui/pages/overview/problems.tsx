@@ -37,6 +37,12 @@ const ROUTE_CODES: Record<ProblemCodeWith<{ page: "routes" }>, true> = {
   "certificate-expiring": true,
   "certificate-not-issued": true,
 };
+/** Their node is not in the catalog, and so has no page. */
+const REFUSAL_CODES: Record<ProblemCodeWith<{ page: "cluster" }>, true> = {
+  "node-id-cloned": true,
+  "datacenter-wrong": true,
+};
+const CATALOG_CODES = ["check-failing", "check-flapping", "maintenance", "service-lost"];
 
 /** The reasons of `data-damaged` for a server that has no data yet. */
 const EMPTY_REASONS: readonly string[] = ["data-awaiting-peers", "data-awaiting-restore"];
@@ -126,12 +132,13 @@ function LogsLink({ problem }: { readonly problem: ClusterProblem }) {
 function Subject({ problem }: { readonly problem: ClusterProblem }) {
   const { Code, Service, Node, Resource, Volume, Receiver } = problem;
   if (Receiver !== undefined) return <a href={buildHref("notifications")}>{Receiver}</a>;
+  if (problem.Token !== undefined) return <a href={buildHref("acls", "tokens")}>{problem.Token}</a>;
+  if (Code in REFUSAL_CODES) return <b>{Node}</b>;
   if (Volume !== undefined) return <a href={buildHref("volumes", Volume)}>{Volume}</a>;
   if (Code in ROUTE_CODES && (Service || Resource))
     return <a href={buildHref("routes")}>{Resource ?? Service}</a>;
-  if (Resource !== undefined || problem.Deleted) return <b>{Resource ?? Service}</b>;
-  if (Service !== "" && !["check-failing", "maintenance", "service-lost"].includes(Code))
-    return <ServiceLink name={Service} />;
+  if (Resource !== undefined || problem.Deleted) return <b>{Resource ?? (Service || Node)}</b>;
+  if (Service !== "" && !CATALOG_CODES.includes(Code)) return <ServiceLink name={Service} />;
   if (Service !== "") return <a href={buildServiceHref(Service)}>{Service}</a>;
   if (Node !== "") return <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>;
   return <a href={buildHref("cluster")}>{t("cluster")}</a>;
@@ -140,6 +147,7 @@ function Subject({ problem }: { readonly problem: ClusterProblem }) {
 function listDetails(problem: ClusterProblem): readonly string[] {
   const { Service, Node, Count, Check, Image, MemoryBytes, ExitCode, Ready, Desired } = problem;
   return [
+    problem.TokenDescription,
     Check,
     Image,
     problem.Container,

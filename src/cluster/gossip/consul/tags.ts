@@ -15,10 +15,10 @@ export const KVORUM_ROLE_TAG = "kvorum";
 /** Marks a dev agent that has tried its join addresses, and may start a cluster. */
 export const DEV_CANDIDATE_TAG = "dev";
 
-/** Marks an agent that can prove its gossip key on the RPC port, which those of 0.8.0 cannot. */
+/** Marks an agent that has a gossip key. Its value says whether it can prove the key inside TLS. */
 export const PSK_TAG = "psk";
 
-/** Marks an agent that takes maintenance over from the catalog, which those of 0.8.0 do not. */
+/** A leader of the previous release refuses to start the maintenance of an agent without it. */
 export const MAINTENANCE_TAG = "maint";
 
 /** The tags that member listings omit. */

@@ -167,7 +167,7 @@ export function findSocketOwner(
 }
 
 /** Returns the uid of the process that accepts connections to `server` (`address:port`). */
-export function findListenerOwner(tables: string, server: string): number | undefined {
+function findListenerOwner(tables: string, server: string): number | undefined {
   const listeners = listOpenSockets(tables, server).filter(({ isListening }) => isListening);
   const port = getPort(server);
   // The kernel prefers a socket with the exact address to one with a wildcard.

@@ -33,9 +33,10 @@ export function doAclsDescendFrom(current: StateTables, snapshot: SnapshotLineag
   const { clusterId, index, aclsEnabledAt } = snapshot;
   const hasSameStart = aclsEnabledAt === findAclStart(current);
   if (aclsEnabledAt === undefined ? clusterId === "" : !hasSameStart) return false;
+  const isSameCluster = (id: string): boolean =>
+    id === clusterId || (aclsEnabledAt !== undefined && (id === "" || clusterId === ""));
   return listAncestors(findCluster(current), Number.MAX_SAFE_INTEGER).some(
-    (span) =>
-      (clusterId === "" || clusterId === span.clusterId) && span.from <= index && index <= span.to,
+    (span) => isSameCluster(span.clusterId) && span.from <= index && index <= span.to,
   );
 }
 

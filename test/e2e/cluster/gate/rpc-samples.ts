@@ -35,6 +35,7 @@ export function buildRpcSample(
   { ids, server, agentId = "other" }: SampleTargets,
 ): Readonly<Record<string, unknown>> {
   if (method === "Status.Recovery") return { step: "examine", from: agentId, secret: "other" };
+  if (method === "Acl.CheckPlan" || method === "Acl.ApplyPlan") return { changes: [] };
   if (method === "Acl.Explain")
     return {
       subject: "policy",

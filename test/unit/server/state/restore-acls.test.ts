@@ -121,6 +121,12 @@ describe("the ACLs of a cluster descend", () => {
     assert.deepEqual(check(undone, snapshots), [true, false, false, false]);
   });
 
+  it("from the snapshots before one without a cluster's name that has replaced them", () => {
+    const current = restoreInto(production(), createCluster("", 1), { acls: "backup" });
+    const snapshots = [49, 51].map((index) => [production(), index] as const);
+    assert.deepEqual(check(current, snapshots), [true, false]);
+  });
+
   it("from a snapshot without a cluster's name only if its ACLs began at the same moment", () => {
     const snapshots = [1, 2].map((start) => [createCluster("", start), 50] as const);
     assert.deepEqual(check(production(), [...snapshots, [createTables(), 50]]), [

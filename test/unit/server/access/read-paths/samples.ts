@@ -142,7 +142,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   "compared in ../changes.test.ts": ["Kubernetes.List", "Kubernetes.Changes"],
   "needs write access to the whole prefix": ["History.Changes", "History.Undo"],
   "about logs, and not about the store": ["Internal.Warnings"],
-  "needs acl:read": ["Acl.Read", "Acl.Explain"],
+  "needs acl:read": ["Acl.Read", "Acl.Explain", "Acl.CheckPlan"],
   "authorized by Query.Resolve": ["Query.Execute"],
   "sent only by another datacenter": ["Query.Instances"],
   "sent only by a node, for its own work": [

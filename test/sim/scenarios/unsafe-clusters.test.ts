@@ -213,6 +213,9 @@ describe("a refused agent [slow]", () => {
       await site.expect("datacenter-wrong", /^x1: .*10.0.0.5:8301.*"dcl".*"dc1"/s);
       await site.restart(stray, { datacenter: "dc1" });
       await site.expectNone();
+      stray.stop(true);
+      await site.sleep(15_000);
+      assert.deepEqual(await site.list(), []);
     });
   });
 

@@ -18,6 +18,8 @@ interface Refusal extends Omit<RefusedAgent, "ageMs"> {
   readonly at: number;
   /** The address of the member that had the same name, if there was one. */
   readonly namesakeAddress: string | undefined;
+  /** Stays set if the agent leaves again. */
+  isAdmitted: boolean;
 }
 
 export class RefusedAgentLog {
@@ -40,7 +42,7 @@ export class RefusedAgentLog {
     const [id = "", datacenter = ""] = [tags.get("id"), tags.get("dc")];
     const refusal = { cause, name, address, id, datacenter, namesakeAddress };
     this.#refusals.delete(address);
-    this.#refusals.set(address, { ...refusal, at: this.#clock.now() });
+    this.#refusals.set(address, { ...refusal, at: this.#clock.now(), isAdmitted: false });
     const [oldest = ""] = this.#refusals.keys();
     if (this.#refusals.size > MAX_FINDINGS_PER_AGENT) this.#refusals.delete(oldest);
   }
@@ -52,13 +54,15 @@ export class RefusedAgentLog {
     // A clone with a member's name believes that it has joined, so it only shows in its syncs.
     const syncMs = scalePushPullInterval(LAN_TIMING.pushPullIntervalMs, alive.length);
     const now = this.#clock.now();
-    return [...this.#refusals.values()].flatMap(({ at, namesakeAddress, ...agent }) => {
+    return [...this.#refusals.values()].flatMap((refusal) => {
+      const { address } = refusal;
+      refusal.isAdmitted ||= alive.some(({ ip, port }) => formatAddress(ip, port) === address);
+      const { at, namesakeAddress, isAdmitted, ...agent } = refusal;
       const lifetimeMs = Math.max(REFUSAL_LIFETIME_MS, namesakeAddress ? 2 * syncMs : 0);
       if (now - at >= lifetimeMs) {
-        this.#refusals.delete(agent.address);
+        this.#refusals.delete(address);
         return [];
       }
-      const isAdmitted = alive.some(({ ip, port }) => formatAddress(ip, port) === agent.address);
       return isAdmitted ? [] : { ...agent, ageMs: Math.round(now - at) };
     });
   }

@@ -255,9 +255,12 @@ describe("a refused agent [slow]", () => {
         client.host = "10.0.0.77";
         site.settings.set(client.host, { node_name: name });
         client.start();
-        await site.sleep(45_000);
-        const codes = (await site.list()).map(({ Code }) => Code);
-        assert.ok(!codes.includes("node-id-cloned"), codes.join());
+        await site.sleep(30_000);
+        for (let poll = 0; poll < 20; poll++) {
+          await site.sleep(5_000);
+          const codes = (await site.list()).map(({ Code }) => Code);
+          assert.ok(!codes.includes("node-id-cloned"), codes.join());
+        }
       });
     });
 });

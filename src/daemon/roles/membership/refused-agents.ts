@@ -11,8 +11,10 @@ import { MAX_FINDINGS_PER_AGENT, type RefusedAgent } from "../../../model/index.
 
 /** Outlasts three attempts at the default `retry_interval`. */
 const REFUSAL_LIFETIME_MS = 100_000;
+/** Gossip has declared an agent's previous run failed by this time after its start. */
+const PREVIOUS_RUN_MS = 120_000;
 
-type Pool = Pick<GossipService, "member" | "members">;
+type Pool = Pick<GossipService, "name" | "member" | "members">;
 
 interface Refusal extends Omit<RefusedAgent, "ageMs"> {
   readonly at: number;
@@ -25,15 +27,20 @@ interface Refusal extends Omit<RefusedAgent, "ageMs"> {
 export class RefusedAgentLog {
   readonly #clock: Pick<Clock, "now">;
   readonly #getPool: () => Pool | undefined;
+  readonly #startedAt: number;
   /** By address. */
   readonly #refusals = new Map<string, Refusal>();
 
   constructor(clock: Pick<Clock, "now">, getPool: () => Pool | undefined) {
     this.#clock = clock;
     this.#getPool = getPool;
+    this.#startedAt = clock.now();
   }
 
   record({ name, ip, port, tags }: MergeCandidate, cause: RefusedAgent["cause"]): void {
+    // If this agent has moved, the others still list it at its previous address.
+    const isNew = this.#clock.now() - this.#startedAt < PREVIOUS_RUN_MS;
+    if (isNew && cause === "node-id" && name === this.#getPool()?.name) return;
     const address = formatAddress(ip, port);
     const namesake = this.#getPool()?.member(name);
     const namesakeAddress = namesake && formatAddress(namesake.ip, namesake.port);

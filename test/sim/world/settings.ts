@@ -39,13 +39,15 @@ export function buildSettings(world: World, agent: WorldAgent): Settings {
 function buildClusterSettings(world: World, agent: WorldAgent, random: SimRandom): Settings {
   const { plan, managementToken: token } = world;
   const servers = world.agents.slice(0, plan.servers);
+  const isUnrelated = hasOperator(world) && !world.agents.includes(agent);
+  const peers = isUnrelated ? [] : servers.filter((server) => server !== agent);
   const tokens = sharesManagementToken(world) ? { master: token, agent: token, dns: token } : {};
   return {
     ...(servers.some(({ name }) => name === agent.name) && {
       server: true,
       bootstrap_expect: plan.servers,
     }),
-    retry_join: servers.filter((server) => server !== agent).map(({ host }) => host),
+    retry_join: peers.map(({ host }) => host),
     retry_interval: "2s",
     // Without a gossip key, ACLs and workloads need this.
     ...(!hasOperator(world) && { serf_lan_allowed_cidrs: ["10.0.0.0/8"] }),

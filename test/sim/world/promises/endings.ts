@@ -30,12 +30,12 @@ export const ENDINGS = {
   },
   "requested ACLs": {
     page: "reference/backup.md",
-    sentence: "To get the snapshot's tokens, roles and policies back",
+    sentence: "To get all of these from the snapshot, as after deleting some by mistake, add",
     events: ["acl-restores", "restore-undos"],
   },
   "unrelated ACLs": {
     page: "reference/backup.md",
-    sentence: "Another cluster's snapshot brings its own ACLs",
+    sentence: "Any other snapshot brings its own ACLs.",
     events: RESTORES,
   },
   "renamed node": {

@@ -15,6 +15,7 @@ import {
 } from "./kinds.ts";
 
 const hasOwnAgentTokens = (kind: ClusterKind): boolean => hasAcls(kind) && !kind.isSwarm;
+const COMBINED = "It is a part of `token-rotations`";
 const LASTS = "It lasts through the following events";
 const OVERLOOKED = "It is a token's rotation that comes too late, and waits a minute for `status`";
 
@@ -34,22 +35,26 @@ export const EVENTS: readonly ClusterEvent[] = [
   { name: "new-addresses", yearShare: 0.5, perform: machines.changeAddress },
   { name: "reloads", yearShare: 0.5, perform: machines.reload },
 
+  { name: "token-rotations", appliesTo: hasAcls, perform: tokens.rotateTokens },
   {
     name: "application-token-rotations",
     appliesTo: hasAcls,
     yearShare: 0.6,
+    unpairedBecause: COMBINED,
     perform: tokens.rotateApplicationToken,
   },
   {
     name: "agent-token-rotations",
     appliesTo: hasOwnAgentTokens,
     yearShare: 0.6,
+    unpairedBecause: COMBINED,
     perform: tokens.rotateAgentToken,
   },
   {
     name: "dns-token-rotations",
     appliesTo: hasAcls,
     yearShare: 0.6,
+    unpairedBecause: COMBINED,
     perform: tokens.rotateDnsToken,
   },
   {

@@ -3,6 +3,7 @@ import type { HttpResult, WorldAgent } from "../interfaces.ts";
 import type { EndingName } from "./endings.ts";
 import type { ClusterKind } from "./kinds.ts";
 import type { OperatedCluster } from "./site/cluster.ts";
+import type { Site } from "./site/site.ts";
 
 /** How the operator sends a request: with the `kvorum` command, or to the HTTP API. */
 export type Via = "cli" | "http";
@@ -23,8 +24,8 @@ export interface Commitment {
   readonly vias: readonly Via[] | "either";
   /** By default, every kind of cluster makes the promise. */
   readonly appliesTo?: (kind: ClusterKind) => boolean;
-  /** Whether it is made only once an upgrade is final. */
-  readonly needsCurrentFormat?: true;
+  /** Returns false while the manual rules the decision out. It then follows a later event. */
+  readonly canBeMade?: (site: Site) => boolean;
   /**
    * Creates the state that precedes the decision, which the cluster's backup will contain. After an
    * ending, it runs again, and must use the same names. Without it, only events make the decision.

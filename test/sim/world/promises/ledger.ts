@@ -7,9 +7,8 @@ import type { Breach, Commitment, Decision, Finding, Via } from "./interfaces.ts
 import type { OperatedCluster } from "./site/cluster.ts";
 import { PATIENCE_MS } from "./site/site.ts";
 
-/** Each decision is first polled within `FIRST_POLL_MS` of an event's start. */
-const FIRST_POLL_MS = 200;
-const POLL_INTERVAL_MS = 3_000;
+/** Each decision is polled at a random time in each period of an event. The periods grow. */
+const POLL_PERIOD_MS = { first: 700, growth: 4, max: 10_000 };
 const RETRY_MS = 500;
 const WATCH_RETRY_MS = 50;
 
@@ -139,7 +138,7 @@ export class Ledger {
     for (const entry of this.#entries) {
       const { promise, via, decision } = entry;
       if (via === undefined || (decision !== undefined && !decision.isSpent?.())) continue;
-      if (promise.needsCurrentFormat && !site.hasCurrentFormat) continue;
+      if (promise.canBeMade?.(site) === false) continue;
       using _recording = recordCalls(getCalls(entry));
       site.trace(`preparing: ${describe(entry)}`);
       drafts.set(entry, await (promise.prepare ?? assert.fail())(this.#cluster, via));
@@ -190,11 +189,14 @@ export class Ledger {
 
   async #poll(entry: Entry, signal: AbortSignal): Promise<void> {
     const { world, random } = this.#cluster.site;
-    await world.scheduler.sleep(random.between(0, FIRST_POLL_MS));
-    while (!signal.aborted) {
+    const { first, growth, max } = POLL_PERIOD_MS;
+    for (let periodMs = first; ; periodMs = Math.min(periodMs * growth, max)) {
+      const delayMs = random.between(0, periodMs);
+      await world.scheduler.sleep(delayMs);
+      if (signal.aborted) return;
       const agent = random.pick(world.agents);
       await this.#ask(entry, (decision) => decision.probe(agent, false), signal);
-      await world.scheduler.sleep(random.between(0, 2 * POLL_INTERVAL_MS));
+      await world.scheduler.sleep(periodMs - delayMs);
     }
   }
 

@@ -76,6 +76,11 @@ export const METHODS_WITHOUT_PROMISE: readonly Exception[] = [
     feature: "verifications",
   },
   {
+    reason: "An agent asks for the outcome of a restore, in the event `interrupted-restores`",
+    methods: ["Snapshot.Settle"],
+    test: "test/sim/scenarios/interrupted-restores.test.ts",
+  },
+  {
     reason: "They start one step of a rollout or of scheduling, and leave nothing to stay in force",
     methods: ["Service.Promote", "Service.Release", "Service.Rebalance"],
     test: "test/unit/server/writes/lost-responses/workload-samples.ts",

@@ -1,6 +1,5 @@
 import { createPublicKey } from "node:crypto";
 import { createPrivateKey } from "../../../../../src/lib/pki/index.ts";
-import { ConnectError } from "../../../../../src/lib/platform/index.ts";
 import type { WorldAgent } from "../../interfaces.ts";
 import { ISSUER, signJwt } from "../../operations/logins.ts";
 import { describeResult } from "../../requests.ts";
@@ -20,7 +19,7 @@ export const OPERATOR_ADMITTED: Commitment = {
   name: "the operator is never locked out",
   methods: [],
   endedBy: [],
-  vias: ["cli", "http"],
+  vias: "either",
   appliesTo: hasAcls,
   prepare: async ({ site, operator }, via) => ({
     async probe(agent, isSettled) {
@@ -79,8 +78,8 @@ export const STRANGERS_REFUSED: Commitment = {
       const server = agent.server || !isSettled ? agent : site.pickServer();
       const refusal = await callAsStranger(site, server);
       if (refusal === undefined) return broken(`${server.name} answers its calls`);
-      // A closed port would not show that the server checks its peers.
-      return refusal instanceof ConnectError ? unsure(refusal.message) : undefined;
+      // Only the server's own refusal counts, so the probe needs no control.
+      return refusal.message.includes("Refused by") ? undefined : unsure(refusal.message);
     },
   }),
 };
@@ -106,7 +105,7 @@ export const NARROWED_POLICY: Commitment = {
   name: "a narrowed policy stays narrow",
   methods: ["Acl.Write"],
   endedBy: REPLACED_ACLS,
-  vias: ["cli", "http"],
+  vias: "either",
   appliesTo: hasAcls,
   async prepare({ site, tokens, operator }, via) {
     const Name = `narrowed-${via}`;
@@ -181,19 +180,14 @@ const APPLY_POLL_MS = 0.5;
 
 export const ATOMIC_APPLY: Commitment = {
   name: "acl apply takes effect at one index",
-  methods: [],
+  methods: ["Acl.ApplyPlan"],
   endedBy: REPLACED_ACLS,
-  vias: ["cli"],
+  vias: "either",
   appliesTo: hasAcls,
-  needsCurrentFormat: true,
-  async prepare({ site, operator, tokens }) {
+  canBeMade: (site) => site.hasCurrentFormat,
+  async prepare(cluster, via) {
+    const { site, tokens } = cluster;
     const { secret } = tokens.getDisposable("team", "");
-    const apply = async (first: string, second: string): Promise<void> => {
-      operator.writeFile("acl/first.hcl", `${READER_RULES}\n${first}`);
-      operator.writeFile("acl/second.hcl", `${READER_RULES}\n${second}`);
-      operator.writeFile("acl/roles.yaml", "roles: { team: { policies: [first, second] } }");
-      await operator.run(`acl apply -yes ${operator.getPath("acl")}`);
-    };
     const holder = { token: secret, owner: "a token of the role" };
     const judge = async (agent: WorldAgent): Promise<Finding> => {
       const [denial, grant] = await Promise.all([
@@ -202,12 +196,14 @@ export const ATOMIC_APPLY: Commitment = {
       ]);
       return denial?.isBroken ? denial : (grant ?? denial);
     };
-    await apply(MOVED_RULES[0], MOVED_RULES[1]);
+    await applyRules(cluster, MOVED_RULES, "cli");
     if ((await tokens.findAccessor(secret)) === undefined)
       await site.administer("PUT", "acl/token", { SecretID: secret, Roles: [{ Name: "team" }] });
     let isApplying = true;
     let gap: Finding;
-    const applying = apply(MOVED_RULES[1], MOVED_RULES[0]).finally(() => (isApplying = false));
+    const applying = applyRules(cluster, MOVED_RULES.toReversed(), via).finally(
+      () => (isApplying = false),
+    );
     while (isApplying && !gap?.isBroken) {
       gap = await judge(site.world.leader() ?? site.pickServer());
       await site.world.scheduler.sleep(APPLY_POLL_MS);
@@ -217,3 +213,26 @@ export const ATOMIC_APPLY: Commitment = {
     return { probe: async (agent) => duringApply ?? judge(agent), isSpent: () => false };
   },
 };
+
+/** Gives the two policies of a role these rules. Only the command also creates the three objects. */
+async function applyRules(
+  { site, operator }: OperatedCluster,
+  moved: readonly string[],
+  via: Via,
+): Promise<void> {
+  const policies = ["first", "second"].map((Name, at) => ({
+    Name,
+    Rules: `${READER_RULES}\n${moved[at]}`,
+  }));
+  for (const { Name, Rules } of policies) operator.writeFile(`acl/${Name}.hcl`, Rules);
+  operator.writeFile("acl/roles.yaml", "roles: { team: { policies: [first, second] } }");
+  if (via === "cli") return void (await operator.run(`acl apply -yes ${operator.getPath("acl")}`));
+  const stored = (await site.administer("GET", "acl/policies")).json<
+    { ID: string; Name: string }[]
+  >();
+  const changes = policies.map((policy) => {
+    const ID = stored.find(({ Name }) => Name === policy.Name)?.ID;
+    return { Kind: "policy", Object: { ID, ...policy } };
+  });
+  await site.administer("PUT", "acl/apply", changes);
+}

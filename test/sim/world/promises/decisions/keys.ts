@@ -11,7 +11,7 @@ export const WRITES_SURVIVE: Commitment = {
   name: "an acknowledged write or delete survives",
   methods: ["KV.Apply"],
   endedBy: ["restored data"],
-  vias: ["cli", "http"],
+  vias: "either",
   async prepare({ site, operator }, via) {
     const [kept, deleted] = [`writes-${via}/kept`, `writes-${via}/deleted`];
     await site.administer("DELETE", `kv/${kept}`);
@@ -82,11 +82,14 @@ export const PURGED_VALUE: Commitment = {
   name: "a purged value stays out of the history",
   methods: ["History.Retain", "History.Purge"],
   endedBy: ["emptied history"],
-  vias: ["cli", "http"],
+  vias: "either",
   async prepare({ site, operator }, via) {
     const prefix = `history-${via}/`;
     await operator.send(
-      { cli: `kv retain ${prefix}`, http: ["PUT", `kv-history/rule/${prefix}?max-age=87600h`] },
+      {
+        cli: `kv retain -max-age=87600h ${prefix}`,
+        http: ["PUT", `kv-history/rule/${prefix}?max-age=87600h`],
+      },
       via,
     );
     for (const name of ["leaked", "harmless"])
@@ -112,6 +115,7 @@ export const ONE_LOCK_HOLDER: Commitment = {
   name: "a lock has one holder",
   methods: ["Session.Create", "Session.Renew", "Session.Destroy", "KV.Apply"],
   endedBy: ["restored data", "renamed node"],
+  canBeMade: (site) => site.world.scheduler.now >= site.locksRefusedUntilMs,
   vias: "either",
   async prepare({ site, operator }, via) {
     const key = `locks/${site.nextSerial()}`;

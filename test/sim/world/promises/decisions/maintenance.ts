@@ -22,6 +22,7 @@ interface Target {
 }
 
 interface HealthEntry {
+  readonly Node: { readonly ID: string; readonly Node: string; readonly Address: string };
   readonly Checks: readonly { readonly CheckID: string; readonly Status: string }[];
 }
 
@@ -63,7 +64,7 @@ export const LATEST_MAINTENANCE_REQUEST: Commitment = {
   ...TRAFFIC_RULES,
   name: "the latest request for maintenance decides",
   vias: "either",
-  needsCurrentFormat: true,
+  canBeMade: (site) => site.hasCurrentFormat,
   async prepare(cluster, via) {
     const { random } = cluster.site;
     const target = getInstance(cluster, "toggled");
@@ -99,14 +100,14 @@ export const NODE_CHECKS_FIRST: Commitment = {
   // A foreign snapshot has neither.
   endedBy: ["previous format"],
   vias: ["http"],
-  needsCurrentFormat: true,
+  canBeMade: (site) => site.hasCurrentFormat,
   async prepare(cluster) {
     const target = getInstance(cluster, "checked");
     const check = { id: NODE_CHECK, name: NODE_CHECK, ttl: "90000h", status: "passing" };
     cluster.site.getMachine(target.owner).checks.set(NODE_CHECK, check);
     await define(cluster, target);
     const judge = (result: HttpResult): Finding => {
-      const [entry] = result.status === 200 ? result.json<HealthEntry[]>() : [];
+      const [entry] = listEntries(result, target);
       if (entry === undefined) return unsure(`it is not listed: ${describeResult(result)}`);
       const hasCheck = entry.Checks.some(({ CheckID }) => CheckID === NODE_CHECK);
       return hasCheck ? undefined : broken(`${target.id} is listed without "${NODE_CHECK}"`);
@@ -188,9 +189,18 @@ function readHealth(agent: WorldAgent, { id }: Target): Promise<HttpResult> {
   return agent.http("GET", `/v1/health/service/${id}`);
 }
 
-/** An instance must be listed, and have the check of its maintenance, and not only another. */
-function judgeHealth(result: HttpResult, { id, isAlone }: Target, isDrained: boolean): Finding {
+/** A restore can bring back a node that shares nothing with the machine any more. It is ignored. */
+function listEntries(result: HttpResult, { owner }: Target): readonly HealthEntry[] {
   const entries = result.status === 200 ? result.json<HealthEntry[]>() : [];
+  return entries.filter(
+    ({ Node }) => Node.ID === owner.id || Node.Node === owner.name || Node.Address === owner.host,
+  );
+}
+
+/** An instance must be listed, and have the check of its maintenance, and not only another. */
+function judgeHealth(result: HttpResult, target: Target, isDrained: boolean): Finding {
+  const { id, isAlone } = target;
+  const entries = listEntries(result, target);
   if (entries.length === 0) return unsure(`${id} is not listed: ${describeResult(result)}`);
   const checkId = isAlone ? `_service_maintenance:${id}` : "_node_maintenance";
   const hasMaintenance = ({ Checks }: HealthEntry): boolean =>

@@ -4,6 +4,7 @@ import type { Commitment, Via } from "../interfaces.ts";
 import { SERVICE } from "../site/applications.ts";
 import type { OperatedCluster } from "../site/cluster.ts";
 import type { Request } from "../site/operator.ts";
+import { WEBHOOK } from "../site/site.ts";
 
 export const EDITED = "edited";
 
@@ -56,7 +57,6 @@ export function defineObjects({
 export const EXTERNAL_SERVICES = defineObjects({
   name: "an external service stays registered, or deregistered",
   methods: ["Catalog.Register", "Catalog.Deregister"],
-  vias: ["cli", "http"],
   list: "catalog/service/external",
   create: (ID) => ({
     cli: `catalog register -name=external -id=${ID} -node=appliance -address=10.9.9.9 -port=80`,
@@ -92,12 +92,8 @@ export const RECEIVERS = defineObjects({
   methods: ["Notify.SetReceiver", "Notify.DeleteReceiver"],
   list: "notify",
   create: (name) => ({
-    cli: `notify set --type webhook --url https://hooks.test/ --delay 1h ${name}`,
-    http: [
-      "PUT",
-      `notify/receiver/${name}`,
-      { Type: "webhook", URL: "https://hooks.test/", Delay: "1h" },
-    ],
+    cli: `notify set --type webhook --url ${WEBHOOK} --delay 1h ${name}`,
+    http: ["PUT", `notify/receiver/${name}`, { Type: "webhook", URL: WEBHOOK, Delay: "1h" }],
   }),
   remove: (name) => ({ cli: `notify rm ${name}`, http: ["DELETE", `notify/receiver/${name}`] }),
 });
@@ -158,8 +154,11 @@ export const AUTOPILOT_SETTINGS: Commitment = {
     const MaxTrailingLogs = 7_000 + site.nextSerial();
     return {
       async decide() {
-        const body = { ...(await site.administer("GET", path)).json<object>(), MaxTrailingLogs };
-        const cli = `operator autopilot set-config -max-trailing-logs=${MaxTrailingLogs}`;
+        const stored = (await site.administer("GET", path)).json<object>();
+        // Another cluster's snapshot brings the default, with which a new server takes 10 s to vote.
+        const body = { ...stored, MaxTrailingLogs, ServerStabilizationTime: "200ms" };
+        const flags = `-max-trailing-logs=${MaxTrailingLogs} -server-stabilization-time=200ms`;
+        const cli = `operator autopilot set-config ${flags}`;
         await operator.send({ cli, http: ["PUT", path, body] }, via);
       },
       probe: (agent) => judgeText(agent, path, { has: [`"MaxTrailingLogs":${MaxTrailingLogs}`] }),
@@ -200,9 +199,16 @@ function defineDeregistration(
     const token = tokens.registrar.secret;
     await site.call(owner, "PUT", "agent/service/register", { body: { Name: id }, token });
     return {
-      decide: async () => void (await operator.send(remove(id, cluster), via)),
-      probe: (agent: WorldAgent) => judgeText(agent, "catalog/services", { lacks: [id] }),
-      control: (agent: WorldAgent) => judgeText(agent, "catalog/services", { has: [SERVICE] }),
+      async decide() {
+        await operator.send(remove(id, cluster), via);
+        // A restore before the agent has heard of it would undo the decision.
+        const hasDropped = (): boolean =>
+          !owner.running?.local?.services().some((each) => each.id === id);
+        await site.waitFor(`${owner.name} drops ${id}`, hasDropped);
+      },
+      probe: (agent: WorldAgent) => judgeText(agent, `catalog/node/${owner.name}`, { lacks: [id] }),
+      control: (agent: WorldAgent) =>
+        judgeText(agent, `catalog/node/${owner.name}`, { has: [SERVICE] }),
     };
   };
   return { name, methods, endedBy: ["restored data"], vias: "either", prepare };

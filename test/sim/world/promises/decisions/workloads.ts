@@ -3,7 +3,7 @@ import { describeResult } from "../../requests.ts";
 import { REPLACED_ACLS } from "../endings.ts";
 import { judgeRead, judgeStatus, judgeText, unsure } from "../findings.ts";
 import type { Commitment, Finding } from "../interfaces.ts";
-import { isSwarm } from "../kinds.ts";
+import { isSwarm, TLS_KIND } from "../kinds.ts";
 import type { Site } from "../site/site.ts";
 import { readSwarmInfo } from "../site/swarm.ts";
 import { defineObjects, EDITED } from "./objects.ts";
@@ -182,7 +182,8 @@ export const RESTRICTED_ACCESS: Commitment = {
   methods: ["Cluster.Restrict"],
   endedBy: [],
   vias: "either",
-  appliesTo: isSwarm,
+  // A swarm is always restricted, and the other kinds stand for clusters that never had workloads.
+  appliesTo: (kind) => kind === TLS_KIND,
   async prepare({ site, operator }, via) {
     await site.administer("POST", "engine/swarm/restrict?enabled=false");
     const http = ["POST", "engine/swarm/restrict?enabled=true"] as const;
@@ -206,23 +207,16 @@ export const KUBERNETES_BINDING = defineKubernetesRevocation(
   "a deleted Kubernetes binding stays revoked",
   "unbound",
   `${RBAC}/clusterrolebindings/unbound`,
-  403,
 );
 
 export const KUBERNETES_ACCOUNT = defineKubernetesRevocation(
   "a deleted Kubernetes service account stays revoked",
   "deleted",
   `${ACCOUNTS}/deleted`,
-  401,
 );
 
-/** Defines the promise that an account gets `status` after the object at `path` is deleted. */
-function defineKubernetesRevocation(
-  name: string,
-  account: string,
-  path: string,
-  status: number,
-): Commitment {
+/** Defines the promise that an account has no access after the object at `path` is deleted. */
+function defineKubernetesRevocation(name: string, account: string, path: string): Commitment {
   return {
     name,
     methods: ["Kubernetes.Enable", "Kubernetes.Write", "Kubernetes.Delete"],
@@ -230,11 +224,11 @@ function defineKubernetesRevocation(
     // Users send these requests with kubectl.
     vias: ["http"],
     appliesTo: isSwarm,
-    needsCurrentFormat: true,
+    canBeMade: (site) => site.hasCurrentFormat,
     async prepare({ site }) {
       await site.administer("PUT", "kubernetes/credentials");
       const revoked = await createViewer(site, account);
-      const current = await createViewer(site, `${account}-peer`);
+      let current = await createViewer(site, `${account}-peer`);
       const listPods = (agent: WorldAgent, token: string) =>
         (agent.server ? agent : (site.world.leader() ?? agent)).kubernetes(
           "GET",
@@ -247,14 +241,15 @@ function defineKubernetesRevocation(
         },
         probe: async (agent) =>
           judgeStatus("its token", await listPods(agent, revoked), {
-            kept: [status],
+            kept: [401, 403],
             broken: [200],
           }),
-        control: async (agent) =>
-          judgeStatus("another account", await listPods(agent, current), {
-            kept: [200],
-            broken: [],
-          }),
+        async control(agent) {
+          const result = await listPods(agent, current);
+          // A snapshot without the namespace takes its accounts away.
+          if (result.status === 401) current = await createViewer(site, `${account}-peer`);
+          return judgeStatus("another account", result, { kept: [200], broken: [] });
+        },
       };
     },
   };

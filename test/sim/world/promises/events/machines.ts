@@ -59,9 +59,7 @@ export async function forceLeave(cluster: OperatedCluster): Promise<boolean> {
   for (const agent of targets) agent.crash(false);
   await cluster.ledger.revise(targets);
   const agent = site.pickServer();
-  const isFailed = ({ name }: WorldAgent): boolean =>
-    agent.running?.pools?.lan.member(name)?.status !== "alive";
-  await site.waitFor("the members fail", () => targets.every(isFailed));
+  await site.waitUntilMissed(targets);
   for (const { name } of targets) {
     const prunes = site.random.chance(0.5);
     const http = ["PUT", `agent/force-leave/${name}${prunes ? "?prune" : ""}`] as const;
@@ -100,6 +98,7 @@ export async function changeAddress(cluster: OperatedCluster): Promise<boolean> 
     site.routeConnections(agent);
     site.trace(`${agent.name} moves to ${agent.host}`);
   });
+  if (site.world.plan.chain !== undefined) await site.waitUntilMissed(targets);
   await startAfterWork(cluster, targets);
   return true;
 }
@@ -124,6 +123,7 @@ async function restartWithNewName(
   if (targets.some((agent) => agent === agents[0])) ledger.end("renamed node");
   await forEach(targets, (agent) => site.stop(agent));
   if (site.runningServers.length > site.kind.servers / 2) await ledger.revise(targets);
+  if (plan.chain !== undefined) await site.waitUntilMissed(targets);
   for (const [agent, name] of names) {
     agent.name = name;
     if (plan.acls) await tokens.deliver(agent, "agent", tokens.getAgentToken(agent), "reload");
@@ -170,6 +170,7 @@ async function resetAgents(
   const { site, tokens, applications } = cluster;
   await forEach(targets, async (agent) => {
     await site.stop(agent);
+    if (site.isServer(agent)) await removePeer(cluster, agent);
     const storageKey = readMasterKeys(agent.disk).trim();
     agent.wipe();
     applications.instances.delete(agent);
@@ -179,8 +180,14 @@ async function resetAgents(
     await tokens.deliver(agent, "agent", tokens.getAgentToken(agent), "reload");
     await tokens.deliver(agent, "dns", tokens.dns, "reload");
   });
+  await site.waitUntilMissed(targets);
   await startAfterWork(cluster, targets);
   await forEach(targets, (agent) => applications.deploy(agent));
+}
+
+async function removePeer({ operator }: OperatedCluster, { id }: WorldAgent): Promise<void> {
+  const http = ["DELETE", `operator/raft/peer?id=${id}`] as const;
+  await operator.send({ cli: `operator raft remove-peer -id=${id}`, http });
 }
 
 /** Removes the nodes of workers whose machines have died, and joins new ones in their place. */

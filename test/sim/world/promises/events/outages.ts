@@ -5,7 +5,8 @@ import { STALE_READ_AGE } from "../decisions/keys.ts";
 import type { OperatedCluster } from "../site/cluster.ts";
 import type { Site } from "../site/site.ts";
 
-const PARTITION_MS = [2_500, 7_000] as const;
+const LOCK_REFUSAL_MS = 60_000;
+const PARTITION_MS = [1_500, 4_000] as const;
 /** The longest time for which a server is polled closely after a partition. */
 const CATCH_UP_MS = 300;
 
@@ -64,15 +65,18 @@ export async function partition({ site, ledger }: OperatedCluster): Promise<bool
   return true;
 }
 
-/** Recovers the store on the leader after the others have lost power. They then return. */
+/** Recovers the store on the leader, while the others run or have crashed. They then join it. */
 export async function recover({ site }: OperatedCluster): Promise<boolean> {
   const operator = new IncidentOperator(site.world);
   await operator.prepare();
   const survivor = await waitForLeader(site);
-  for (const agent of site.runningServers) if (agent !== survivor) agent.crash(true);
+  const others = site.runningServers.filter((agent) => agent !== survivor);
+  if (site.random.chance(0.5)) for (const agent of others) agent.crash(false);
   const { outcome, output } = await operator.insist(survivor, { isForced: true });
   if (outcome !== "done") site.fail("routine command", `kvorum recover: ${output}`);
   await site.waitFor("the survivor leads", () => site.world.leader() === survivor);
+  if (!output.includes("No acknowledged write is missing"))
+    site.locksRefusedUntilMs = site.world.scheduler.now + LOCK_REFUSAL_MS;
   await operator.rejoin(survivor);
   return true;
 }

@@ -17,6 +17,7 @@ const countKeptRevocations = defineCases("year/revocations before a restore", [
 ]);
 
 const UNDO_COMMAND = /on (\S+): kvorum snapshot restore (-restore-acls )?(\S+)/;
+const NO_EFFECT = "has changed nothing";
 const UPGRADE_REQUIRED = "runs an older version";
 /** Shorter than one step of a restore. */
 const INTERRUPT_POLL_MS = 0.1;
@@ -107,11 +108,12 @@ async function restore(
 ): Promise<boolean> {
   const { site, backups, ledger, tokens } = cluster;
   const before = { ...(await backups.writeMark()), decisions: ledger.listInForce() };
+  const { restoresAcls = false } = options;
   const descends = before.acls === backup.acls && backup.acls !== "consul";
   site.trace(`${backup.path} is restored`);
   ledger.end("restored data", backup.decisions);
   ledger.end("emptied history");
-  if (options.restoresAcls) ledger.end("requested ACLs", backup.decisions);
+  if (restoresAcls) ledger.end("requested ACLs", backup.decisions);
   else if (!descends) ledger.end("unrelated ACLs", backup.decisions);
   backups.contents = undefined;
   let isRunning = true;
@@ -131,6 +133,10 @@ async function restore(
   cluster.syncedRuns.clear();
   await ledger.confirmOne(OPERATOR_ADMITTED);
   await tokens.createMissing();
+  // Setting a token makes an agent sync. After a denial, it would otherwise wait many seconds.
+  if (site.world.plan.acls && (restoresAcls || !descends))
+    for (const agent of site.running)
+      await tokens.deliver(agent, "dns", tokens.dns, "set-agent-token");
   return true;
 }
 
@@ -143,6 +149,7 @@ async function expectUnchanged(
   if (!site.hasCurrentFormat) return;
   const { text } = await site.administer("GET", `kv/${MARK_KEY}?raw`);
   if (text !== mark) site.fail(BACKUP_RESTORES.name, `it has taken effect, but says: ${output}`);
+  if (!output.includes(NO_EFFECT)) site.fail(BACKUP_RESTORES.name, `no outcome is in: ${output}`);
 }
 
 async function sendRestore(

@@ -6,12 +6,26 @@ import { restartAgent } from "./machines.ts";
 const DELIVERIES: readonly Delivery[] = ["set-agent-token", "reload"];
 const SHORT_LIFETIME = "8h";
 
+/** Replaces the tokens of the applications, of DNS and of the agents at the same time. */
+export async function rotateTokens(cluster: OperatedCluster): Promise<boolean> {
+  const rotations = [rotateApplicationToken, rotateDnsToken];
+  // The nodes of a swarm get new tokens when a join token is rotated.
+  if (!cluster.site.kind.isSwarm) rotations.push(rotateAgentToken);
+  await Promise.all(rotations.map((rotate) => rotate(cluster)));
+  return true;
+}
+
 export async function rotateApplicationToken({
+  site,
   applications,
   tokens,
 }: OperatedCluster): Promise<boolean> {
   const previous = applications.token;
   await applications.useToken(await tokens.clone(previous));
+  // The guide asks for this. A year omits it, and then waits for `status` to ask.
+  if (site.world.plan.chain !== undefined)
+    for (const [agent, instance] of applications.instances)
+      if (instance.kind === "http") await applications.register(agent, instance);
   await tokens.revoke(previous);
   return true;
 }

@@ -75,7 +75,7 @@ export class Backups {
   /** Returns a snapshot that Consul itself has saved, in a cluster without ACLs. */
   getFromConsul(): Backup {
     const { site, operator } = this.#cluster;
-    const archive = site.world.readFixture("consul-snapshots/config-entries.snap");
+    const archive = site.world.readFixture("consul-snapshots/keys-and-sessions.snap");
     return { path: operator.writeFile("consul.snap", archive), mark: "", acls: "consul" };
   }
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { CertificateKeyPair } from "../../../../../src/lib/pki/index.ts";
 import type { SimRandom } from "../../../engine/random.ts";
+import { addWebServer } from "../../api.ts";
 import { defineExemption } from "../../cases.ts";
 import type { AgentRun, FeatureRun, World, WorldAgent } from "../../interfaces.ts";
 import { REVOKED_CERTIFICATE, refuseCertificate } from "../decisions/revocations.ts";
@@ -11,7 +12,7 @@ import { Applications } from "./applications.ts";
 import { Backups } from "./backups.ts";
 import { DiscoveryRule } from "./discovery-rule.ts";
 import { Operator } from "./operator.ts";
-import { Site } from "./site.ts";
+import { Site, WEBHOOK } from "./site.ts";
 import { inspectSwarm } from "./swarm.ts";
 import { Tokens } from "./tokens.ts";
 
@@ -57,7 +58,10 @@ export class OperatedCluster {
         );
         return { ...own, services };
       },
-      extendPlatform: ({ agent }, platform) => applications.extendPlatform(agent, platform),
+      extendPlatform({ agent }, platform) {
+        const web = addWebServer(platform, ({ url }) => (url === WEBHOOK ? [200, ""] : undefined));
+        return applications.extendPlatform(agent, { ...platform, web });
+      },
     };
   }
 

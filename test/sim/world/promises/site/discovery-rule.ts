@@ -13,7 +13,8 @@ const countReported = defineCases("year/mismatches that status reports", ["dns-t
 
 /** Covers two full syncs of an agent, and the minute after which `status` reports a failure. */
 const SETTLES_WITHIN_MS = 180_000;
-const POLL_INTERVAL_MS = 500;
+/** The pause between polls grows, because some waits last a minute. */
+const POLL_MS = { first: 300, growth: 1.2, max: 3_000 };
 const DNS_BYTES = 4096;
 /** These name a node whenever its application fails, which says nothing about its agent. */
 const APPLICATION_PROBLEMS: readonly ProblemCode[] = ["check-failing", "service-lost"];
@@ -81,9 +82,9 @@ export class DiscoveryRule {
     const site = this.#site;
     const { scheduler } = site.world;
     const deadline = scheduler.now + SETTLES_WITHIN_MS;
-    for (;;) {
+    for (let pauseMs = POLL_MS.first; ; pauseMs = Math.min(pauseMs * POLL_MS.growth, POLL_MS.max)) {
       await this.#applications.sendHeartbeats();
-      await scheduler.sleep(POLL_INTERVAL_MS);
+      await scheduler.sleep(pauseMs);
       const fault = await find();
       if (fault === undefined) return;
       site.trace(`not settled: ${fault}`);

@@ -24,6 +24,16 @@ const RPC_PORT = 8300;
 /** Many round trips of the simulated network. */
 const REPLY_WITHIN_MS = 100;
 const NONCE_BYTES = 12;
+/** ACLs only filter this read, so an error shows that the server refuses the peer itself. */
+const READ_OPTIONS = {
+  datacenter: "dc1",
+  token: "",
+  consistency: "default",
+  maxStaleMs: undefined,
+  minIndex: 0,
+  maxWaitMs: 0,
+  filter: "",
+} as const;
 
 /** Returns whether an agent answers a ping that is encrypted with the key. */
 export async function acceptsGossipKey(
@@ -92,7 +102,7 @@ export async function callAsStranger(
   });
   try {
     const address = `${server.host}:${RPC_PORT}`;
-    await rpc.call({ address }, "Status.Peers", { datacenter: "dc1" });
+    await rpc.call({ address }, "Catalog.Nodes", { nodeMeta: {}, near: "", options: READ_OPTIONS });
     return undefined;
   } catch (error) {
     if (error instanceof KvorumError) return error;

@@ -19,6 +19,8 @@ import type {
 import { describeResult } from "../../requests.ts";
 import type { ClusterKind } from "../kinds.ts";
 
+/** Accepts the notifications of the cluster. */
+export const WEBHOOK = "https://hooks.test/";
 export const DAY_MS = 86_400_000;
 /** The lifetime that `tls cert create` gives a certificate. */
 const CERTIFICATE_DAYS = 365;
@@ -29,6 +31,14 @@ export const PATIENCE_MS = 90_000;
 export const RETRY_DELAY_MS = 500;
 /** The first addresses of the machines, and those to which they move. */
 const OWN_NETWORKS = ["10.0.0.0/24", "10.0.3.0/24"];
+
+/** The table has thousands of events, in which the default waits would take most of the time. */
+const SHORT_WAITS: Settings = {
+  ae_interval: "4s",
+  gossip_lan: { suspicion_mult: 2, probe_interval: "500ms", probe_timeout: "200ms" },
+  performance: { leave_drain_time: "200ms" },
+  ports: { serf_wan: -1 },
+};
 
 /** What the operator keeps for one machine. */
 interface Machine {
@@ -49,6 +59,8 @@ export class Site {
   readonly kind: ClusterKind;
   /** The agents that a partition has cut off from the majority. */
   isolated: readonly WorldAgent[] = [];
+  /** A recovery that may have lost writes refuses all new locks for a time. */
+  locksRefusedUntilMs = 0;
   /** Whether a token from `set-agent-token` must survive a restart. */
   readonly persistsTokens: boolean;
   /** The key that the operator has chosen last. After `init`, it is that of the first server. */
@@ -178,12 +190,13 @@ export class Site {
       services: [...services.values()],
       checks: [...checks.values()],
       acl,
+      ...(world.plan.chain && SHORT_WAITS),
     };
     if (kind.isSwarm) return common;
     return {
       ...common,
       acl: { ...acl, enable_token_persistence: this.persistsTokens },
-      ...(world.plan.chain && { autopilot: { server_stabilization_time: "1s" } }),
+      ...(world.plan.chain && { autopilot: { server_stabilization_time: "200ms" } }),
       ...(kind.hasGossipKey && { encrypt: this.gossipKey }),
       ...(!kind.hasGossipKey && kind.servers > 1 && { serf_lan_allowed_cidrs: OWN_NETWORKS }),
       ...this.#getTlsSettings(agent),
@@ -269,6 +282,13 @@ export class Site {
   async start(agent: WorldAgent): Promise<void> {
     agent.start();
     await this.waitFor(`${agent.name} starts`, () => agent.running !== undefined);
+  }
+
+  /** Waits until gossip no longer takes stopped agents for alive, so that others can replace them. */
+  waitUntilMissed(stopped: readonly WorldAgent[]): Promise<void> {
+    const isMissed = ({ name }: WorldAgent): boolean =>
+      this.running.every(({ running }) => running?.pools?.lan.member(name)?.status !== "alive");
+    return this.waitFor("the stopped members fail", () => stopped.every(isMissed));
   }
 
   async waitFor(event: string, hasHappened: () => boolean | Promise<boolean>): Promise<void> {

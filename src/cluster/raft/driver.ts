@@ -369,7 +369,8 @@ export class RaftDriver implements RaftNode {
     this.#contacts.recordContact(from, leader);
     if (from === leader && (message.kind === "append" || message.kind === "heartbeat")) {
       const commit = (message.kind === "heartbeat" && message.leaderCommit) || message.commit;
-      this.#contacts.recordLeaderCommit(commit, this.#engine.applier.appliedIndex);
+      const { appliedIndex } = this.#engine.applier;
+      this.#contacts.recordLeaderCommit({ term, commit }, appliedIndex, this.#maxSilenceMs);
     }
     if (message.kind === "heartbeat" && from === leader) this.#unheardMs = message.silentMs;
     else if (message.kind === "timeout-now") this.#handover.beginProbation();

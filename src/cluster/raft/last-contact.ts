@@ -18,6 +18,9 @@ export class LastContactTracker {
   /** The oldest and the newest announcement that it has not applied. */
   #oldestPending: CommitAnnouncement | undefined;
   #newestPending: CommitAnnouncement | undefined;
+  #announcedTerm = 0;
+  #announcedAt = 0;
+  #distrustsUntil = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -40,9 +43,23 @@ export class LastContactTracker {
     this.#peers.clear();
   }
 
-  recordLeaderCommit(commit: number, appliedIndex: number): void {
+  /**
+   * Records the commit index in a leader's message. The messages that follow a silence may have
+   * waited in a buffer throughout it, so for as long as `maxSilenceMs` they prove nothing.
+   */
+  recordLeaderCommit(
+    { term, commit }: { readonly term: number; readonly commit: number },
+    appliedIndex: number,
+    maxSilenceMs: number,
+  ): void {
+    const now = this.#clock.now();
+    if (term === this.#announcedTerm && now - this.#announcedAt > maxSilenceMs)
+      this.#distrustsUntil = now + maxSilenceMs;
+    this.#announcedTerm = term;
+    this.#announcedAt = now;
+    if (now < this.#distrustsUntil) return;
     this.#advance(appliedIndex);
-    this.#newestPending = { commit, at: this.#clock.now() };
+    this.#newestPending = { commit, at: now };
     this.#oldestPending ??= this.#newestPending;
   }
 

@@ -34,7 +34,6 @@ import {
   type RuntimeConfig,
 } from "../../config/index.ts";
 import { createOpenAclsError, PeerAdmission, PROVES_KEY_IN_TLS } from "../access/peer-admission.ts";
-import { isLoopbackIp } from "../access/peer-networks.ts";
 import type { AgentTlsManager } from "../agent-security.ts";
 import type { GossipPools, NodeOptions, NodePlatform } from "../options.ts";
 import { RefusedAgentLog } from "./refused-agents.ts";
@@ -100,27 +99,23 @@ export async function openGossipPools(
  * agent needs other machines, but could admit them only by letting any machine evade the ACLs.
  */
 export async function openPeerAdmission(
-  options: NodeOptions,
+  { config, platform, isOutsideCluster }: NodeOptions,
   security: AgentTlsManager,
 ): Promise<PeerAdmission> {
-  const { config, platform, isOutsideCluster } = options;
   const admission = new PeerAdmission(config, security);
   for (const kind of config.gossip.wan === undefined ? LAN_ONLY : BOTH_POOLS) {
     const keys = await readGossipKeys(platform.files, getKeySource(config, kind));
     if (keys !== undefined) admission.setKeys(kind, keys);
   }
-  if (isOutsideCluster !== true && admission.refusesOtherMachines && !(await isLoneServer(options)))
+  if (isOutsideCluster !== true && admission.refusesOtherMachines && !isLoneServer(config))
     throw createOpenAclsError();
   return admission;
 }
 
-/** Reports whether the agent is a server that neither expects, joins nor knows another machine. */
-async function isLoneServer(options: NodeOptions): Promise<boolean> {
-  const { server, bootstrapExpect, join } = options.config;
+/** Reports whether the agent is a server that neither expects nor joins another agent. */
+function isLoneServer({ server, bootstrapExpect, join }: RuntimeConfig): boolean {
   const addresses = [join.startJoin, join.retryJoin, join.startJoinWan, join.retryJoinWan].flat();
-  if (!server || bootstrapExpect > 1 || addresses.length > 0) return false;
-  const saved = await listSavedMembers(options);
-  return saved.every((address) => isLoopbackIp(parseAddress(address).host));
+  return server && bootstrapExpect <= 1 && addresses.length === 0;
 }
 
 function getKeySource({ dataDir, gossip }: RuntimeConfig, kind: PoolKind): GossipKeySource {

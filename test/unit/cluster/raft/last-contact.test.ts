@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LastContactTracker } from "../../../../src/cluster/raft/last-contact.ts";
 
-function createTracker() {
+function createTracker(maxSilenceMs = Number.POSITIVE_INFINITY) {
   const clock = { ms: 0, now: () => clock.ms };
   const tracker = new LastContactTracker(clock as never);
   const announce = (ms: number, commit: number, applied: number) => {
     clock.ms = ms;
-    tracker.recordLeaderCommit(commit, applied);
+    tracker.recordLeaderCommit({ term: 1, commit }, applied, maxSilenceMs);
   };
   return { tracker, announce };
 }
@@ -29,6 +29,16 @@ describe("the age of a follower's data", () => {
       [49, 50, 60].map((applied) => tracker.getDataAgeMs(applied)),
       [7_100, 100, 0],
     );
+  });
+
+  it("is not renewed by the old messages that arrive when a partition ends", () => {
+    const { tracker, announce } = createTracker(750);
+    announce(100, 5, 5);
+    announce(2_100, 5, 5);
+    assert.equal(tracker.getDataAgeMs(5), 2_000);
+    announce(2_600, 9, 9);
+    announce(2_900, 9, 9);
+    assert.equal(tracker.getDataAgeMs(9), 0);
   });
 
   it("stays small on a follower that is always one entry behind", () => {

@@ -504,7 +504,7 @@ export const RPC_METHODS = {
     returns<AclQueryResult>(),
   ),
   /** Returns the caller's token. */
-  "Acl.Self": defineMethod(ACL_READ, {}, returns<AclQueryResult>()),
+  "Acl.Self": defineMethod({ ...ACL_READ, isUpkeep: true }, {}, returns<AclQueryResult>()),
   /**
    * Reports whether an access is allowed, and which rule decides. `of` is the accessor ID of a
    * token, or the name of a policy or role.

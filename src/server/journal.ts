@@ -50,7 +50,8 @@ export function recordJournalEvents(
     const kept = filter.apply(what);
     if (kept === undefined) return;
     journal.record(prepareEvent(context, kept));
-    context.flappingChecks.record(kept);
+    // Tasks have problems of their own.
+    if (kept.kind === "check" && kept.name !== TASK_CHECK_NAME) context.flappingChecks.record(kept);
   };
   const subscriptions = [
     raft.onLeadership(({ role, term, leader: now }) => {

@@ -326,8 +326,8 @@ export class LocalAgent implements AsyncDisposable {
     return this.#sync.state;
   }
 
-  /** Returns the ACL tokens with which services and checks were registered. */
-  listRegistrationTokens(): ReadonlySet<string> {
+  /** Maps the ACL token of each service and check to whether a service waits to be written. */
+  listRegistrationTokens(): ReadonlyMap<string, boolean> {
     return this.#local.listTokens();
   }
 

@@ -110,9 +110,13 @@ export class LocalState {
     return this.#services.get(id);
   }
 
-  listTokens(): ReadonlySet<string> {
-    const entries = [...this.#services.values(), ...this.#checks.values()];
-    return new Set(entries.flatMap(({ token }) => (token === "" ? [] : token)));
+  /** Maps each registration's token to whether a service waits to be written with it. */
+  listTokens(): ReadonlyMap<string, boolean> {
+    const tokens = new Map([...this.#checks.values()].map(({ token }) => [token, false]));
+    for (const { token, inSync } of this.#services.values())
+      tokens.set(token, !inSync || tokens.get(token) === true);
+    tokens.delete("");
+    return tokens;
   }
 
   checks(): readonly LocalCheck[] {

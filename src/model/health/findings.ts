@@ -104,6 +104,15 @@ export function isAgentTokenType(use: TokenUse): use is AgentTokenType {
   return use !== "registration" && use !== "application";
 }
 
+/** Reports whether a token lasts a day at most. */
+export function isShortLivedToken({
+  createdAt,
+  expiresAt,
+}: Pick<TokenLifetime, "createdAt" | "expiresAt">): boolean {
+  // A token's two times come from separate readings of the clock.
+  return expiresAt !== undefined && expiresAt - createdAt < DAY_MS + 60_000;
+}
+
 /**
  * Returns the Unix time in milliseconds from which a use of a token is a problem, or infinity. The
  * token of a login is meant to expire. So is one that lasts a day at most, whose application
@@ -115,8 +124,6 @@ export function getTokenDueTime(
 ): number {
   if (expiresAt === undefined || authMethod !== "") return Number.POSITIVE_INFINITY;
   const lifetimeMs = expiresAt - createdAt;
-  // A token's two times come from separate readings of the clock.
-  const isShortLived = lifetimeMs < DAY_MS + 60_000;
-  if (isShortLived && !isAgentTokenType(use)) return expiresAt;
+  if (isShortLivedToken({ createdAt, expiresAt }) && !isAgentTokenType(use)) return expiresAt;
   return expiresAt - Math.min(TOKEN_WARNING_MS, lifetimeMs / 4);
 }

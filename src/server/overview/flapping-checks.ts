@@ -3,7 +3,6 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 import { isMaintenanceCheck, type JournalPayload, SERF_CHECK_ID } from "../../model/index.ts";
-import { TASK_CHECK_NAME } from "../../model/workload/index.ts";
 
 /** Three failures with their recoveries. */
 const MIN_CHANGES = 6;
@@ -33,12 +32,10 @@ export class FlappingCheckTracker {
     this.#clock = clock;
   }
 
-  record(event: JournalPayload): void {
-    if (event.kind !== "check") return;
-    const { node, check: checkId, name, status, before, output } = event;
-    // Members, tasks and maintenance have problems of their own.
-    if (checkId === SERF_CHECK_ID || name === TASK_CHECK_NAME || isMaintenanceCheck(checkId))
-      return;
+  record(event: Extract<JournalPayload, { readonly kind: "check" }>): void {
+    const { node, check: checkId, status, before, output } = event;
+    // Members and maintenance have problems of their own.
+    if (checkId === SERF_CHECK_ID || isMaintenanceCheck(checkId)) return;
     const key = JSON.stringify([node, checkId]);
     // A check that is registered anew starts as critical, as in each deployment.
     if (before === "") return void this.#changes.delete(key);

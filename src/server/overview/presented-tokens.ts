@@ -15,6 +15,7 @@ import {
   type AclTokenRow,
   type DueTokenOnNode,
   getTokenDueTime,
+  isShortLivedToken,
   type MethodName,
   RPC_METHODS,
   WARNING_REPORT_INTERVAL_MS,
@@ -40,6 +41,7 @@ interface WatchedToken extends Pick<AclTokenRow, "id" | "secretId" | "descriptio
   /** Both are in Unix milliseconds. */
   readonly expiresAt: number;
   readonly dueAt: number;
+  readonly isShortLived: boolean;
 }
 
 /** The recent requests with one token through one agent. Times are in Unix milliseconds. */
@@ -87,10 +89,13 @@ export class PresentedTokenTracker {
     if (token === undefined) return;
     const now = this.#clock.wall();
     if (now < token.dueAt) return;
+    const { isUpkeep, usesAgentToken } = RPC_METHODS[method];
+    // An agent keeps sending the token of a deployment, although its own is enough for the updates.
+    if (token.isShortLived && isUpkeep && !usesAgentToken) return;
     const presentation = this.#findOrAdd(token, node, now);
     if (presentation === undefined) return;
     presentation.lastAt = now;
-    presentation.isAgentToken ||= RPC_METHODS[method].usesAgentToken && now >= token.expiresAt;
+    presentation.isAgentToken ||= usesAgentToken && now >= token.expiresAt;
   }
 
   /** Records that the servers accept an agent's own token. */
@@ -158,8 +163,9 @@ export class PresentedTokenTracker {
   #watch(row: AclTokenRow): void {
     const { id, secretId, description, expiresAt } = row;
     const dueAt = getTokenDueTime(row, "application");
+    const isShortLived = isShortLivedToken(row);
     if (expiresAt !== undefined && Number.isFinite(dueAt))
-      this.#bySecret.set(secretId, { id, secretId, description, expiresAt, dueAt });
+      this.#bySecret.set(secretId, { id, secretId, description, expiresAt, dueAt, isShortLived });
   }
 
   #recordDeletion(token: WatchedToken): void {

@@ -372,17 +372,39 @@ describe("a token in use [slow]", () => {
     });
   });
 
-  it("of an idle registration is named once it has expired, until it is registered again", () => {
+  it("of an idle registration is named, until the service is registered again", () => {
     const site = new Site();
     return site.run(["acls"], async (api) => {
-      const { secret } = await createToken(api, "web", "5m");
-      await put(site.follower, "agent/service/register", { Name: "web" }, secret);
-      await site.sleep(4.5 * MINUTE_MS);
-      assert.deepEqual(await site.list(), []);
-      await site.sleep(10 * MINUTE_MS);
-      await site.expect("token-expired", /\(web\)\n.*a service or check on s. is registered/, 0);
-      await put(site.follower, "agent/service/register", { Name: "web" });
+      const { follower, world } = site;
+      const { secret } = await createToken(api, "web", "96h");
+      await put(follower, "agent/service/register", { Name: "web" }, secret);
+      await site.sleep(MINUTE_MS);
+      const text = /\(web\)\n.*a service or check on s. is registered/;
+      world.scheduler.skippedMs += 73 * 60 * MINUTE_MS;
+      await site.expect("token-expiring", text);
+      world.scheduler.skippedMs += 24 * 60 * MINUTE_MS;
+      await site.sleep(3 * MINUTE_MS);
+      await site.expect("token-expired", text, 0);
+      await put(follower, "agent/service/register", { Name: "web" });
       await site.expectNone();
+    });
+  });
+
+  it("of a deployment is named only once the agent needs it, if it is short-lived", () => {
+    const site = new Site();
+    return site.run(["acls"], async (api) => {
+      const { client } = site;
+      const { secret } = await createToken(api, "web", "1m");
+      await put(client, "agent/service/register", { Name: "web", Check: { TTL: "1h" } }, secret);
+      for (const status of ["pass", "fail", "pass"]) {
+        await site.sleep(MINUTE_MS);
+        await put(client, `agent/check/${status}/service:web`);
+      }
+      await site.sleep(10_000);
+      assert.deepEqual(await site.list(), []);
+      await api.put("catalog/deregister", { Node: client.name, ServiceID: "web" });
+      const text = /\(web\)\n.*a service or check on c4 is registered/;
+      await site.expect("token-expired", text, 4 * MINUTE_MS);
     });
   });
 

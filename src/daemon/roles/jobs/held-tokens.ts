@@ -12,6 +12,7 @@ import {
   DEFAULT_READ_OPTIONS,
   type DueToken,
   getTokenDueTime,
+  isShortLivedToken,
   MAX_FINDINGS_PER_AGENT,
   type TokenLifetime,
   type TokenUse,
@@ -37,6 +38,13 @@ const TOKEN_TYPES: Readonly<Record<TokenName, AgentTokenType | undefined>> = {
 };
 
 type Holder = Pick<RunningAgent, "config" | "tokens" | "local" | "backend">;
+
+interface HeldToken {
+  readonly secret: string;
+  readonly use: TokenUse;
+  /** True for the token of registrations that the catalog has. */
+  readonly isIdle?: boolean;
+}
 
 interface Lookup {
   readonly at: number;
@@ -89,25 +97,26 @@ export class HeldTokenWatcher implements Disposable {
       .sort((a, b) => getAskedAt(a) - getAskedAt(b));
     await Promise.all(unknown.slice(0, MAX_LOOKUPS_PER_PASS).map((each) => this.#lookUp(each)));
     const now = this.#clock.wall();
-    const due = held.flatMap(({ secret, use }) => {
+    const due = held.flatMap(({ secret, use, isIdle }) => {
       const token = this.#lookups.get(secret)?.token;
       if (token?.expiresAt === undefined || getTokenDueTime(token, use) > now) return [];
+      // A deployment's token is meant to expire, and its instance stays in the catalog without it.
+      if (isIdle && isShortLivedToken(token)) return [];
       return { accessorId: token.id, expiresAt: Math.round(token.expiresAt), use };
     });
     this.#due = due.slice(0, MAX_FINDINGS_PER_AGENT);
   }
 
-  #listHeld(): readonly { readonly secret: string; readonly use: TokenUse }[] {
+  #listHeld(): readonly HeldToken[] {
     const { tokens, local } = this.#agent;
     const names = Object.keys(TOKEN_TYPES) as TokenName[];
     const own = names.flatMap((name) => {
       const [secret, use] = [tokens.all[name], TOKEN_TYPES[name]];
       return secret === "" || use === undefined ? [] : { secret, use };
     });
-    const registered = [...(local?.listRegistrationTokens() ?? [])].map((secret) => ({
-      secret,
-      use: "registration" as const,
-    }));
+    const registered = [...(local?.listRegistrationTokens() ?? [])].map(
+      ([secret, isNeeded]): HeldToken => ({ secret, use: "registration", isIdle: !isNeeded }),
+    );
     return [...own, ...registered];
   }
 

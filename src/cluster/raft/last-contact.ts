@@ -4,7 +4,7 @@ import type { RaftConfiguration, RaftRole } from "./core/index.ts";
 
 interface CommitAnnouncement {
   readonly commit: number;
-  readonly at: MonotonicMs;
+  readonly at: number;
 }
 
 /** Tracks when each peer was last heard from, for `LastContact` and server health. */
@@ -14,13 +14,13 @@ export class LastContactTracker {
   #leaderAt: MonotonicMs | undefined;
   #leading = false;
   /** When a leader last announced a commit index that this server has applied. */
-  #currentAt: MonotonicMs | undefined;
+  #currentAt: number | undefined;
   /** The oldest and the newest announcement that it has not applied. */
   #oldestPending: CommitAnnouncement | undefined;
   #newestPending: CommitAnnouncement | undefined;
   #announcedTerm = 0;
   #announcedAt = 0;
-  #distrustsUntil = 0;
+  #silence = { startedAt: 0, mattersUntil: 0 };
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -45,7 +45,7 @@ export class LastContactTracker {
 
   /**
    * Records the commit index in a leader's message. The messages that follow a silence may have
-   * waited in a buffer throughout it, so for as long as `maxSilenceMs` they prove nothing.
+   * waited in a buffer throughout it, so for as long as `maxSilenceMs` they count as of its start.
    */
   recordLeaderCommit(
     { term, commit }: { readonly term: number; readonly commit: number },
@@ -54,12 +54,14 @@ export class LastContactTracker {
   ): void {
     const now = this.#clock.now();
     if (term === this.#announcedTerm && now - this.#announcedAt > maxSilenceMs)
-      this.#distrustsUntil = now + maxSilenceMs;
+      this.#silence = { startedAt: this.#announcedAt, mattersUntil: now + maxSilenceMs };
     this.#announcedTerm = term;
     this.#announcedAt = now;
-    if (now < this.#distrustsUntil) return;
     this.#advance(appliedIndex);
-    this.#newestPending = { commit, at: now };
+    this.#newestPending = {
+      commit,
+      at: now < this.#silence.mattersUntil ? this.#silence.startedAt : now,
+    };
     this.#oldestPending ??= this.#newestPending;
   }
 

@@ -41,6 +41,12 @@ describe("the age of a follower's data", () => {
     assert.equal(tracker.getDataAgeMs(9), 0);
   });
 
+  it("stays bounded on a follower that keeps stalling", () => {
+    const { tracker, announce } = createTracker(350);
+    for (let commit = 1; commit <= 100; commit++) announce(commit * 400, commit, commit);
+    assert.equal(tracker.getDataAgeMs(100), 400);
+  });
+
   it("stays small on a follower that is always one entry behind", () => {
     const { tracker, announce } = createTracker();
     for (let commit = 1; commit <= 100; commit++) announce(commit * 10, commit, commit - 1);

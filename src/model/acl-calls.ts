@@ -83,6 +83,39 @@ export type AclWriteRequest =
   | { readonly kind: "legacy"; readonly token: LegacyTokenInput }
   | { readonly kind: "legacy-clone"; readonly secretId: string };
 
+/** A plan is one log entry, which a server applies without a pause. */
+export const MAX_ACL_PLAN_CHANGES = 4_096;
+
+export type AclPlanTable = "aclPolicies" | "aclRoles" | "aclBindingRules";
+
+/** One of the changes that a plan applies at one index. */
+export type AclPlanChange = (
+  | Extract<AclWriteRequest, { readonly kind: "policy" | "role" | "rule" }>
+  | { readonly kind: "delete"; readonly table: AclPlanTable; readonly id: string }
+) & {
+  /** The modify index that the row must have before the plan. */
+  readonly expectedIndex?: number | undefined;
+};
+
+/** What keeps a plan from being applied. */
+export interface AclPlanFindings {
+  /** The invalid changes, by their positions in the plan. */
+  readonly problems: readonly { readonly position: number; readonly message: string }[];
+  /** Whether the caller would lose `acl:write`, or the login that gives it. */
+  readonly locksOut: boolean;
+}
+
+/** Returns the row that a change writes or deletes. Its ID is empty if it is new. */
+export function getAclPlanTarget(change: AclPlanChange): {
+  readonly table: AclPlanTable;
+  readonly id: string;
+} {
+  if (change.kind === "delete") return change;
+  if (change.kind === "policy") return { table: "aclPolicies", id: change.policy.id };
+  if (change.kind === "role") return { table: "aclRoles", id: change.role.id };
+  return { table: "aclBindingRules", id: change.rule.id };
+}
+
 /** A token's resolved permissions, for agents that do not hold the ACL state. */
 export interface ResolvedTokenPermissions {
   /** The token's public ID. */

@@ -23,13 +23,13 @@ import type {
 import type {
   AclLinkInput,
   AclPermissionsInput,
+  AclPlanChange,
   AclRoleInput,
   AclTokenInput,
   AclWriteRequest,
   BindingRuleInput,
   LegacyTokenInput,
 } from "./acl-calls.ts";
-import type { AclPlanChange } from "./acl-plan.ts";
 import type { RowInput } from "./changes.ts";
 
 export const aclTableSchema = oneOf<AclTable>(

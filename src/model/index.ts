@@ -1,6 +1,5 @@
 export * from "./acl.ts";
 export * from "./acl-calls.ts";
-export * from "./acl-plan.ts";
 export * from "./advertised-addresses.ts";
 export type * from "./agent.ts";
 export * from "./backend.ts";

@@ -17,11 +17,11 @@ import {
 } from "../lib/util/schema.ts";
 import type {
   AccessExplanation,
+  AclPlanFindings,
   AclQueryResult,
   AclReplicationStatus,
   ResolvedTokenPermissions,
 } from "./acl-calls.ts";
-import type { AclPlanFindings } from "./acl-plan.ts";
 import { aclPlanSchema, aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
 import type {
   CatalogNode,

@@ -1,7 +1,6 @@
 export type { ServerAclSettings } from "./access/tokens.ts";
 export type {
   AuthMethodService,
-  AuthMethodSettings,
   LoginIdentity,
 } from "./auth-method-service.ts";
 export { CommandTimers } from "./command-timers.ts";

@@ -370,7 +370,7 @@ export class RaftDriver implements RaftNode {
     if (from === leader && (message.kind === "append" || message.kind === "heartbeat")) {
       const commit = (message.kind === "heartbeat" && message.leaderCommit) || message.commit;
       const { appliedIndex } = this.#engine.applier;
-      this.#contacts.recordLeaderCommit({ term, commit }, appliedIndex, this.#maxSilenceMs);
+      this.#contacts.recordLeaderCommit(commit, appliedIndex, this.#maxSilenceMs);
     }
     if (message.kind === "heartbeat" && from === leader) this.#unheardMs = message.silentMs;
     else if (message.kind === "timeout-now") this.#handover.beginProbation();

@@ -18,8 +18,7 @@ export class LastContactTracker {
   /** The oldest and the newest announcement that it has not applied. */
   #oldestPending: CommitAnnouncement | undefined;
   #newestPending: CommitAnnouncement | undefined;
-  #announcedTerm = 0;
-  #announcedAt = 0;
+  #announcedAt: number | undefined;
   #silence = { startedAt: 0, mattersUntil: 0 };
 
   constructor(clock: Clock) {
@@ -36,6 +35,7 @@ export class LastContactTracker {
     if (this.#leading && role !== "leader") {
       this.#leaderAt = this.#clock.now();
       this.#currentAt = this.#leaderAt;
+      this.#announcedAt = this.#leaderAt;
       this.#oldestPending = undefined;
       this.#newestPending = undefined;
     }
@@ -47,15 +47,10 @@ export class LastContactTracker {
    * Records the commit index in a leader's message. The messages that follow a silence may have
    * waited in a buffer throughout it, so for as long as `maxSilenceMs` they count as of its start.
    */
-  recordLeaderCommit(
-    { term, commit }: { readonly term: number; readonly commit: number },
-    appliedIndex: number,
-    maxSilenceMs: number,
-  ): void {
+  recordLeaderCommit(commit: number, appliedIndex: number, maxSilenceMs: number): void {
     const now = this.#clock.now();
-    if (term === this.#announcedTerm && now - this.#announcedAt > maxSilenceMs)
+    if (this.#announcedAt !== undefined && now - this.#announcedAt > maxSilenceMs)
       this.#silence = { startedAt: this.#announcedAt, mattersUntil: now + maxSilenceMs };
-    this.#announcedTerm = term;
     this.#announcedAt = now;
     this.#advance(appliedIndex);
     this.#newestPending = {

@@ -59,7 +59,7 @@ function formatOption({ name, kind, isPair }: FlagSpec, number = 1): string {
 function isCheck(url: string, body: string): boolean {
   if (url.startsWith("/v1/kv-history/restore/")) return body === "[]";
   if (url.startsWith("/v1/workload/apply")) return JSON.parse(body).dryRun === true;
-  if (url.startsWith("/v1/operator/kvorum/migration")) return url.includes("dry-run");
+  if (/^\/v1\/(operator\/kvorum\/migration|acl\/apply)/.test(url)) return url.includes("dry-run");
   return url.startsWith("/v1/internal/acl/") || url.includes(`cas=${2 ** 53 - 1}`);
 }
 

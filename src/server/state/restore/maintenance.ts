@@ -19,6 +19,7 @@ import { deleteNode, findNode } from "../tables/nodes.ts";
 import type { StateTables } from "../tables/tables.ts";
 import { WriteTx } from "../tx.ts";
 import { NO_STAMP } from "../write-stamp.ts";
+import { findCluster } from "./acl-history.ts";
 import type { Restore } from "./context.ts";
 
 /**
@@ -39,7 +40,7 @@ export function* keepMaintenance(restore: Restore): Steps {
     if (decision.isFromBackup !== true) putMaintenance(tx, { ...decision, index });
     yield 1;
   }
-  yield* deleteEarlierIdentities(tx, current);
+  yield* deleteEarlierIdentities(tx, restore);
   const checks = restored.checks.by.trouble.valuesUnder(buildCompoundKeyPrefix("critical"));
   for (const check of checks.filter(isMaintenanceMode)) {
     showMaintenance(tx, check);
@@ -53,25 +54,29 @@ export function* keepMaintenance(restore: Restore): Steps {
 }
 
 /**
- * Deletes the entries that a machine in maintenance had under an earlier name. Its instances would
- * get traffic there until the leader finds that no member has that name.
+ * Deletes the nodes of agents that are known to be gone. A machine in maintenance can have had any
+ * of their names, and would get traffic there until the leader finds that no member has that name.
  */
-function* deleteEarlierIdentities(tx: WriteTx, current: StateTables): Steps {
+function* deleteEarlierIdentities(tx: WriteTx, restore: Restore): Steps {
+  const { current, restored, acls, snapshotIndex } = restore;
   const active = current.maintenance.rows.valuesUnder("").filter(({ isActive }) => isActive);
+  if (active.length === 0) return;
+  const clusterId = findCluster(current)?.id;
+  const isOwnCluster =
+    acls === "current" || (clusterId !== undefined && clusterId === findCluster(restored)?.id);
+  const isOwnPast = isOwnCluster && current.indexOf("nodes") > snapshotIndex;
+  // Another cluster's snapshot has agents that may yet join, unless they are these very machines.
   const ids = new Set(active.map(({ nodeId }) => nodeId));
   const addresses = new Set(active.map(({ node }) => findNode(current, node)?.address));
-  for (const { node, id, address } of active.length > 0
-    ? tx.tables.nodes.rows.valuesUnder("")
-    : []) {
-    const isSameMachine = (id !== "" && ids.has(id)) || addresses.has(address);
-    const isEarlierName =
-      isSameMachine &&
-      findNode(current, node) === undefined &&
-      listNodeMaintenance(current, node).length === 0 &&
-      findCheck(tx.tables, node, SERF_CHECK_ID) !== undefined;
+  for (const { node, id, address } of restored.nodes.rows.valuesUnder("")) {
     yield 1;
-    if (!isEarlierName) continue;
-    for (const decision of listNodeMaintenance(tx.tables, node)) removeMaintenance(tx, decision);
+    const isGone =
+      (isOwnPast || (id !== "" && ids.has(id)) || addresses.has(address)) &&
+      findNode(current, node) === undefined &&
+      findCheck(restored, node, SERF_CHECK_ID) !== undefined;
+    if (!isGone) continue;
+    for (const decision of listNodeMaintenance(restored, node))
+      if (decision.isFromBackup === true) removeMaintenance(tx, decision);
     yield* deleteNode(tx, node);
   }
 }

@@ -7,7 +7,7 @@ function createTracker(maxSilenceMs = Number.POSITIVE_INFINITY) {
   const tracker = new LastContactTracker(clock as never);
   const announce = (ms: number, commit: number, applied: number) => {
     clock.ms = ms;
-    tracker.recordLeaderCommit({ term: 1, commit }, applied, maxSilenceMs);
+    tracker.recordLeaderCommit(commit, applied, maxSilenceMs);
   };
   return { tracker, announce };
 }

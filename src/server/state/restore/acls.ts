@@ -20,7 +20,8 @@ export function* applyAclChoice(restore: Restore): Steps {
   const hasAclHistory = restore.logVersion >= REPLAY_RULES.aclHistory;
   if (restore.acls === undefined && !hasAclHistory) return;
   if (restore.acls === "current") yield* keepCurrentAcls(restore);
-  else keepCallerInCharge(restore);
+  // A recovery of another timeline makes no choice, and has no caller whose token was checked.
+  else if (restore.acls === "backup") keepCallerInCharge(restore);
   if (restore.acls === "current" && hasAclHistory) yield* keepKubernetesAccess(restore);
   // Otherwise, a backup from before the bootstrap would let any caller run `acl bootstrap`.
   const bootstrapIndex = restore.current.indexes.rows.get(WATCH_TOPICS.aclBootstrap);

@@ -27,7 +27,7 @@ function createTables(...ids: string[]) {
   return tables;
 }
 
-function restore(acls: NonNullable<RestoreOptions["acls"]>, callerTokenId: string) {
+function restore(acls: RestoreOptions["acls"], callerTokenId: string) {
   const [current, restored] = [createTables("new", ANONYMOUS_TOKEN_ID), createTables("revoked")];
   const management = { id: MANAGEMENT_POLICY_ID, name: "global-management" };
   current.objects.put("aclPolicies", management as never);
@@ -60,6 +60,12 @@ describe("the tables after a restore", () => {
     assert.deepEqual(listIds("aclTokens"), ["new", "revoked"]);
     assert.deepEqual(listIds("aclPolicies"), [MANAGEMENT_POLICY_ID]);
     assert.equal(restored.objects.rows.aclTokens.get("new")?.policies[0]?.id, MANAGEMENT_POLICY_ID);
+  });
+
+  it("gain no token in a recovery of another timeline, but allow no second bootstrap", () => {
+    const { restored, listIds } = restore(undefined, "new");
+    assert.deepEqual(listIds("aclTokens"), ["revoked"]);
+    assert.equal(restored.indexes.rows.get(WATCH_TOPICS.aclBootstrap), 7);
   });
 
   it("give the anonymous token nothing, and allow no second bootstrap", () => {

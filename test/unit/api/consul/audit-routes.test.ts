@@ -107,6 +107,10 @@ const SAMPLES: Readonly<Record<string, Sample>> = {
     body: { taskId: "t1", action: { kind: "attach", stdin: false } },
     objects: ["use task t1"],
   },
+  "PUT /v1/acl/apply": {
+    body: [{ Kind: "policy", Object: { Name: "planned" } }],
+    objects: ["write policy planned"],
+  },
   "PUT /v1/acl/token": {
     body: { Description: "Bo", SecretID: SECRET },
     objects: ["write token Bo"],

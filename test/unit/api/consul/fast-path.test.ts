@@ -262,7 +262,7 @@ describe("a privileged route on the fast path", () => {
         listenAddresses: ["127.0.0.1:0"],
       });
       const { port } = parseAddress(server.addresses[0] ?? "");
-      const head = `PUT /v1/agent/service/register HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n${headers}`;
+      const head = `PUT /v1/agent/service/register HTTP/1.1\r\nHost: x.example\r\nContent-Length: 1\r\n${headers}`;
       const plain = await sendRaw(port, `${head}\r\n{`);
       const odd = await sendRaw(port, `${head}TE: trailers\r\n\r\n{`);
       assert.equal(getResponseStatus(plain.text), status);

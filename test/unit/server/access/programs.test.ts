@@ -8,7 +8,7 @@ import { buildRpcSample } from "../../../e2e/cluster/gate/rpc-samples.ts";
 
 /** The other administrative writes. Each manages the store, reads logs, or ends something. */
 const HARMLESS =
-  /^(Acl|History|Notify|Operator)\.|^(Swarm\.TakeLogs|Transfer\.Cancel|Kubernetes\.Delete)$/;
+  /^(Acl|History|Notify|Operator)\.|^(Swarm\.TakeLogs|Transfer\.Cancel|Snapshot\.Settle|Kubernetes\.Delete)$/;
 
 describe("a server that any machine can join", () => {
   it("knows for every administrative write whether it runs a program", () => {

@@ -71,6 +71,7 @@ const OVERRIDES: { readonly [M in MethodName]?: object } = {
   "History.Entries": { key: "k/", recurse: true, partial: false },
   "Status.CheckReplica": { logIndex: 0 },
   "Health.State": { state: "any" },
+  "Acl.CheckPlan": { changes: [] },
   "Acl.Explain": { subject: "self", resource: "key", name: "k/", access: "read" },
   "Health.Instances": { order: "node" },
   "Query.Execute": { source: fill("near ip agent datacenter", "") },

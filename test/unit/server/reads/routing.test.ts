@@ -30,6 +30,9 @@ function createServer(t: TestContext, role: "leader" | "follower") {
   const raft = {
     fault: undefined as RaftFault | undefined,
     status: () => status,
+    get dataAgeMs() {
+      return leadership.isLeader ? 0 : status.lastContactMs;
+    },
     holdsLease: () => true,
     readBarrier: async () => {},
     waitApplied: async () => {},

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LOG_VERSION, PREVIOUS_RELEASE } from "../../../../src/model/index.ts";
+import { LOG_VERSION } from "../../../../src/model/index.ts";
+import { REPLAY_RULES } from "../../../../src/server/state/replay-rules.ts";
 import { StoreHarness } from "./harness.ts";
 
 /** Registers and removes a Connect-native service and a proxy, and returns the names left behind. */
@@ -32,7 +33,8 @@ describe("the index of a service's Connect instances", () => {
     assert.deepEqual(listLeftovers(LOG_VERSION), []);
   });
 
-  it("stays when an entry of the previous release is replayed", () => {
-    assert.deepEqual(listLeftovers(PREVIOUS_RELEASE.logVersion), ["connect.native", "connect.web"]);
+  it("stays when an entry from before that rule is replayed", () => {
+    const version = REPLAY_RULES.connectIndexRemoval - 1;
+    assert.deepEqual(listLeftovers(version), ["connect.native", "connect.web"]);
   });
 });

@@ -163,8 +163,15 @@ export interface AccessExplanation {
   /**
    * What decides. `management` is a legacy management token, and `no-host-policy` means that a
    * missing `host` rule allows the access, because `acl.enable_host_policy` is not set.
+   * `needs-rule` means that the default policy allows, but does not cover this resource.
    */
-  readonly reason: "rule" | "default-policy" | "management" | "no-host-policy" | "expired";
+  readonly reason:
+    | "rule"
+    | "default-policy"
+    | "management"
+    | "no-host-policy"
+    | "needs-rule"
+    | "expired";
   /** The deciding rule, merged from all policies that have it. */
   readonly rule: ExplainedRule | undefined;
   /** The grants that contain exactly that rule. */

@@ -76,7 +76,7 @@ export function handleRoute(
   return handleWithAcls(route, call, context);
 }
 
-const WITHOUT_HOST_RULE = createAuthorizer([{ named: [], global: { host: "deny" } }], "allow");
+const WITHOUT_HOST_RULE = createAuthorizer([{ named: [], global: { host: "deny" } }], "manage");
 
 async function handlePrivileged(
   route: Route,

@@ -72,6 +72,12 @@ const ACCESS_LEVELS: { readonly [A in AccessLevel]: number } = {
   write: 3,
 };
 
+/**
+ * The access where no rule applies. Only `manage` includes the ACLs themselves, because they reveal
+ * every token's secret, and would let a token escape its own `deny` rules.
+ */
+type DefaultAccess = "manage" | "allow" | "deny";
+
 export interface AuthorizerOptions {
   /** The token's accessor ID, or empty for an anonymous request. */
   readonly accessorId?: string;
@@ -87,7 +93,7 @@ export interface AuthorizerOptions {
 /** Compiles policies into an authorizer. `AuthorizerFactory` shares that work among tokens. */
 export function createAuthorizer(
   policies: readonly PolicyRules[],
-  defaultAccess: "allow" | "deny",
+  defaultAccess: DefaultAccess,
   options: AuthorizerOptions = {},
 ): Authorizer {
   const layers = policies.length === 0 ? [] : [compilePolicies(policies)];
@@ -112,7 +118,7 @@ export class LayeredAuthorizer implements Authorizer {
 
   constructor(
     layers: readonly CompiledPolicy[],
-    defaultAccess: "allow" | "deny",
+    defaultAccess: DefaultAccess,
     { accessorId = "", tokenName = "", needsHost = false }: AuthorizerOptions,
   ) {
     const global = mergeGlobalRules(layers);
@@ -120,11 +126,12 @@ export class LayeredAuthorizer implements Authorizer {
     this.tokenName = tokenName;
     this.hasHostRule = global.host !== undefined;
     if (!needsHost) global.host ??= "write";
+    if (defaultAccess !== "manage") global.acl ??= "deny";
     // As in Consul, the `operator` rule applies if there is no `mesh` rule.
     if (global.operator !== undefined) global.mesh ??= global.operator;
     this.#layers = layers;
     this.#global = global;
-    this.#allowsByDefault = defaultAccess === "allow";
+    this.#allowsByDefault = defaultAccess !== "deny";
   }
 
   allows(resource: NamedResource, name: string, access: "read" | "list" | "write"): boolean {
@@ -263,5 +270,5 @@ export class LayeredAuthorizer implements Authorizer {
  * `ALLOW_ALL` is the authorizer for management tokens. `DENY_ALL` is the authorizer for tokens that
  * have no policy.
  */
-export const ALLOW_ALL: Authorizer = createAuthorizer([], "allow");
+export const ALLOW_ALL: Authorizer = createAuthorizer([], "manage");
 export const DENY_ALL: Authorizer = createAuthorizer([], "deny", { needsHost: true });

@@ -102,7 +102,7 @@ export class AuthorizerFactory {
 
   /** Returns a token's authorizer. Throws `KvorumError` if its rules cannot be parsed. */
   create({ accessorId, tokenName, isManagement, rules, services, nodes }: AclGrants): Authorizer {
-    if (isManagement) return createAuthorizer([], "allow", { accessorId, tokenName });
+    if (isManagement) return createAuthorizer([], "manage", { accessorId, tokenName });
     const parts = new Set(rules.map((text) => this.#compileRules(text)));
     if (services.length + nodes.length > 0) parts.add(this.#compileIdentities(services, nodes));
     // The largest policies stay separate, so that a token with a small policy of its own does not

@@ -89,6 +89,7 @@ function formatRule({ Reason, Rule, DefaultPolicy }: JsonObject): string {
   if (Reason === "expired") return "none, because the token has expired";
   if (Reason === "management") return "none, because a legacy management token may do everything";
   if (Reason === "no-host-policy") return "none, and acl.enable_host_policy does not require one";
+  if (Reason === "needs-rule") return "none, and the default policy never grants this access";
   return `none, so the default policy applies, which is ${toDisplayText(DefaultPolicy)}`;
 }
 

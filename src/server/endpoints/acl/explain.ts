@@ -126,6 +126,7 @@ function getReasonWithoutRule(
   resource: Resource,
 ): AccessExplanation["reason"] {
   if (legacyType === "management") return "management";
+  if (resource === "acl" && settings.defaultPolicy === "allow") return "needs-rule";
   return resource === "host" && !settings.needsHost ? "no-host-policy" : "default-policy";
 }
 

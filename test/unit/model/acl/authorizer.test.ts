@@ -83,6 +83,17 @@ describe("Authorizer", () => {
     );
   });
 
+  it("never grants the ACLs or snapshots by the default policy", () => {
+    const decide = (authorizer: Authorizer) => [
+      authorizer.allowsGlobal("acl", "read"),
+      authorizer.allowsSnapshots,
+    ];
+    assert.deepEqual(decide(createAuthorizer([], "allow")), [false, false]);
+    const reader = createAuthorizer([parseAclRules('acl = "read"')], "allow");
+    assert.deepEqual(decide(reader), [true, false]);
+    assert.deepEqual(decide(ALLOW_ALL), [true, true]);
+  });
+
   it("allows host access when no host rule exists, unless the host policy is enabled", () => {
     const host = (rules: string, needsHost: boolean): readonly boolean[] => {
       const authorizer = createAuthorizer([parseAclRules(rules)], "deny", { needsHost });

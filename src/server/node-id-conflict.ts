@@ -1,3 +1,4 @@
+import { parseAddress } from "../lib/platform/index.ts";
 import { isSameUuid } from "../lib/util/uuid.ts";
 import type { CatalogNode } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
@@ -23,7 +24,31 @@ export function findNodeIdConflict(
   const isRenamed = alive.some(
     ({ name, address }) => name === node.node && address === holder?.address,
   );
-  if (holder === undefined || isRenamed) return undefined;
+  return holder === undefined || isRenamed ? undefined : describeConflict(node, holder);
+}
+
+/**
+ * Returns an error message if an agent syncs a node whose name and ID belong to an agent that is
+ * running at another address. The clone would otherwise take the original's traffic.
+ */
+export function findCloneConflict(
+  { state, members }: Pick<ServerContext, "state" | "members">,
+  node: Pick<CatalogNode, "id" | "node" | "address">,
+): string | undefined {
+  const stored = state.catalog.node(node.node).value;
+  if (stored === undefined || stored.address === node.address) return undefined;
+  const holder = members
+    .members()
+    .find(({ name, id }) => name === stored.node && isSameUuid(id, node.id));
+  if (holder?.status !== "alive" || parseAddress(holder.address).host !== stored.address)
+    return undefined;
+  return describeConflict(node, holder);
+}
+
+function describeConflict(
+  node: Pick<CatalogNode, "id" | "node">,
+  holder: { readonly name: string; readonly address: string },
+): string {
   return (
     `Cannot register node "${node.node}": its node ID ${node.id} is in use by the running node "${holder.name}" (${holder.address}). ` +
     "If this machine is a clone, stop its agent and empty its data directory"

@@ -386,7 +386,7 @@ export class AntiEntropy implements Disposable {
    * machine's services. The servers refuse this while the other machine is alive.
    */
   async #claimName({ id, address }: Pick<LocalNodeInfo, "id" | "address">): Promise<void> {
-    if (id === "" || id === this.#node.id || address === this.#node.address) return;
+    if (id === "" || address === this.#node.address) return;
     await this.#register({ service: undefined, checks: [], token: "" }).catch((error: unknown) => {
       // A service's own token may still be allowed to register the node.
       if (!isDenial(error)) throw error;

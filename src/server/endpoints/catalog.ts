@@ -13,7 +13,7 @@ import {
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
-import { findNodeIdConflict } from "../node-id-conflict.ts";
+import { findCloneConflict, findNodeIdConflict } from "../node-id-conflict.ts";
 import { MAX_SHORT_OUTPUT_LENGTH } from "../quota/limits.ts";
 import { findCheck, findMaintenance } from "../state/index.ts";
 import { normalizeRegistration } from "./registration.ts";
@@ -33,12 +33,14 @@ export async function registerInCatalog(
   { registration, heeds, sentAt }: MethodRequest<"Catalog.Register">,
 ): Promise<MethodResponse<"Catalog.Register">> {
   const normalized = normalizeRegistration(registration);
-  const conflict = findNodeIdConflict(context, normalized.node);
+  // Only anti-entropy sends these fields.
+  const isAgent = sentAt !== undefined || heeds !== undefined;
+  const conflict =
+    findNodeIdConflict(context, normalized.node) ??
+    (isAgent ? findCloneConflict(context, normalized.node) : undefined);
   if (conflict !== undefined) throw new KvorumError("internal", conflict);
   const { clock } = context.platform;
   const startedAt = clock.now();
-  // Only anti-entropy sends these fields.
-  const isAgent = sentAt !== undefined || heeds !== undefined;
   const write = async (
     wanted: CatalogRegistration,
   ): Promise<MethodResponse<"Catalog.Register">> => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { findNodeIdConflict } from "../../../src/server/node-id-conflict.ts";
+import { findCloneConflict, findNodeIdConflict } from "../../../src/server/node-id-conflict.ts";
 import { until } from "../../support/until.ts";
 import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
 import { node, StoreHarness } from "./state/harness.ts";
@@ -59,5 +59,24 @@ describe("a node ID registered under a different node name", () => {
     });
     assert.match(errors[0]?.what ?? "", /in use by the running node "s1"/);
     assert.deepEqual(await names(), ["s1"]);
+  });
+});
+
+describe("an agent with the name and ID of a node at another address", () => {
+  const findConflict = (member: object) => {
+    const bench = new StoreHarness();
+    bench.node("web", { id: ID, address: "10.0.0.1" });
+    const holder = { name: "web", id: ID, address: "10.0.0.1:8301", status: "alive", ...member };
+    const context = { state: bench.store, members: { members: () => [holder] } };
+    return findCloneConflict(context as never, { id: ID, node: "web", address: "10.0.0.2" });
+  };
+
+  it("is refused as a clone while the original runs", () => {
+    assert.match(findConflict({}) ?? "", /in use by the running node "web" \(10.0.0.1:8301\)/);
+  });
+
+  it("has moved if gossip shows its new address, or that its previous run has ended", () => {
+    for (const member of [{ address: "10.0.0.2:8301" }, { status: "failed" }, { status: "left" }])
+      assert.equal(findConflict(member), undefined);
   });
 });

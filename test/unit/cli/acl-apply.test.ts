@@ -216,6 +216,8 @@ describe("acl apply [slow]", () => {
       ["z.yaml", `policies:\n  z:\n    rules: >\n      # no\n      ${READ_SHOP}`, /rules: \|/],
       ["z.yaml", "policy: {}", /line 1.*unknown section "policy"/],
       ["z.yaml", role("policy: [a]"), /unknown field "policy"/],
+      ["z.yaml", role("node-identities: ['n1:DC1']"), /datacenter "DC1" in lower case/],
+      ["z.yaml", `policies: { z: { datacenters: [DC1], rules: '${READ_SHOP}' } }`, /lower case/],
       ["z.yaml", role("policies: a"), /must be a list/],
       ["z.yaml", role("policies: [b]"), /no file defines the policy b/],
       ["z.yaml", role("service-identities: [Web!]"), /invalid name/],

@@ -37,6 +37,7 @@ export function validateAclFiles(
     try {
       if (owner !== undefined) throw new BadRequestError(`it is already defined by ${owner}`);
       if (definition.kind === "policy") rejectRuleMistakes(definition.rules, allowsLiteralNames);
+      rejectImpossibleDatacenters(definition);
       const missing = listReferences(definition).find((each) => !labels.has(each));
       const refusal = refusals.get(label);
       // A role's missing policy is better named by the files than by the servers.
@@ -56,6 +57,23 @@ export function validateAclFiles(
   throw new BadRequestError(
     ["the files are invalid, so nothing was applied", ...listed].join("\n"),
   );
+}
+
+/** Throws for a name that no datacenter can have, because its rules would never apply. */
+function rejectImpossibleDatacenters(definition: AclDefinition): void {
+  const name = listDatacenters(definition).find((each) => each !== each.toLowerCase());
+  if (name !== undefined)
+    throw new BadRequestError(`write the datacenter ${JSON.stringify(name)} in lower case`);
+}
+
+function listDatacenters(definition: AclDefinition): readonly string[] {
+  if (definition.kind === "policy") return definition.datacenters;
+  if (definition.kind !== "role") return [];
+  const { serviceIdentities, templatedPolicies, nodeIdentities } = definition;
+  return [
+    ...[...serviceIdentities, ...templatedPolicies].flatMap(({ datacenters }) => datacenters),
+    ...nodeIdentities.map(({ datacenter }) => datacenter),
+  ];
 }
 
 /** Returns the labels of the objects that a definition names. */

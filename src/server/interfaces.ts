@@ -229,8 +229,11 @@ export interface HistoryView {
 export interface SnapshotFiles {
   /** Saves a snapshot in the previous release's format, before an upgrade is finalized. */
   saveBeforeUpgrade(signal: AbortSignal): Promise<void>;
-  /** Saves the current state, and returns its path, or `undefined` without a data directory. */
-  saveBeforeRestore(): Promise<string | undefined>;
+  /**
+   * Saves the current state, and returns its path, or `undefined` without a data directory.
+   * `lastRestoreIndex` is the index of the last restore that took effect.
+   */
+  saveBeforeRestore(lastRestoreIndex: number): Promise<string | undefined>;
   /** Returns a new key for a snapshot file in base64, or `undefined` if the store is plain text. */
   createFileKey(): string | undefined;
   /** Decrypts a snapshot file with the store's keys. A plain one passes unchanged. */

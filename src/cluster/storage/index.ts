@@ -35,6 +35,7 @@ export {
 export { readDataKeys } from "./salvage/read-keys.ts";
 export type { FoundSnapshot, SnapshotContent } from "./salvage/read-snapshot.ts";
 export {
+  getRestoreSnapshotIndex,
   listRestoreSnapshots,
   listSavedSnapshots,
   nameRestoreSnapshot,

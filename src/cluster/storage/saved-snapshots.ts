@@ -13,12 +13,15 @@ export function nameRestoreSnapshot(index: number): string {
   return `before-restore-${index}.snap`;
 }
 
+export function getRestoreSnapshotIndex(name: string): number {
+  return Number(RESTORE_SNAPSHOT_FILE.exec(name)?.[1]);
+}
+
 /** Lists the names of the snapshots that restores have saved, newest first. */
 export async function listRestoreSnapshots(files: FileSystem, dataDir: string): Promise<string[]> {
-  const getIndex = (name: string): number => Number(RESTORE_SNAPSHOT_FILE.exec(name)?.[1]);
   return (await files.list(dataDir))
     .filter((name) => RESTORE_SNAPSHOT_FILE.test(name))
-    .sort((a, b) => getIndex(b) - getIndex(a));
+    .sort((a, b) => getRestoreSnapshotIndex(b) - getRestoreSnapshotIndex(a));
 }
 
 /** Lists the names of all saved snapshots. */

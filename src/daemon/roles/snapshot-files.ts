@@ -3,6 +3,7 @@ import {
   createFileKey,
   decryptBackup,
   encryptBackup,
+  getRestoreSnapshotIndex,
   listRestoreSnapshots,
   nameRestoreSnapshot,
   UPGRADE_SNAPSHOT_FILE,
@@ -12,7 +13,7 @@ import type { Server, SnapshotFiles } from "../../server/index.ts";
 import type { NodeOptions } from "./options.ts";
 
 /** More than one, so that a second wrong restore does not replace the copy of the real state. */
-const MAX_RESTORE_SNAPSHOTS = 3;
+const KEPT_EARLIER_RESTORES = 3;
 
 /**
  * Returns the snapshots from which an operator can undo an upgrade or a restore. They are encrypted
@@ -38,13 +39,18 @@ export function createSnapshotFiles(
       const path = await save(() => UPGRADE_SNAPSHOT_FILE, signal);
       logger.info("Saved a snapshot in the previous data format", { path });
     },
-    async saveBeforeRestore() {
+    async saveBeforeRestore(lastRestoreIndex) {
       if (directory === "") return undefined;
       const path = await save(nameRestoreSnapshot);
       logger.info("Saved the state that a restore replaces", { path });
       const names = await listRestoreSnapshots(files, directory);
-      const others = names.map((name) => join(directory, name)).filter((each) => each !== path);
-      for (const surplus of others.slice(MAX_RESTORE_SNAPSHOTS - 1)) await files.remove(surplus);
+      const others = names.filter((name) => join(directory, name) !== path);
+      // No restore has replaced the state of a later file, so the new file supersedes it.
+      const kept = others
+        .filter((name) => getRestoreSnapshotIndex(name) < lastRestoreIndex)
+        .slice(0, KEPT_EARLIER_RESTORES);
+      for (const name of others)
+        if (!kept.includes(name)) await files.remove(join(directory, name));
       return path;
     },
     createFileKey() {

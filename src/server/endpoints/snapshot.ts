@@ -41,6 +41,7 @@ import {
 } from "../snapshot-archive/index.ts";
 import {
   describeLineage,
+  getRestoreIndex,
   inspectSnapshot,
   type KeepOptions,
   measureSnapshot,
@@ -288,7 +289,8 @@ export class SnapshotEndpoint {
   async #saveReplacedState(id: string): Promise<string | undefined> {
     // This entry changes nothing, but is applied after the writes that have already been proposed.
     await propose(this.#context, "restore", { step: "abort", id }, SAFE_TO_REPEAT);
-    return this.#files?.saveBeforeRestore().catch((error: unknown) => {
+    const lastRestoreIndex = getRestoreIndex(this.#context.state.tables);
+    return this.#files?.saveBeforeRestore(lastRestoreIndex).catch((error: unknown) => {
       crashOnBug(error);
       throw wrapError("disk", "Cannot save the state that the restore would replace", error);
     });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RESTORE_NOTES_HEADER } from "../../../src/model/index.ts";
 import type { StateStore } from "../../../src/server/state/index.ts";
-import { runScenario } from "./scenario.ts";
+import { expectWithin, runScenario } from "./scenario.ts";
 
 /** The moments at which the leader dies, by the state of the first server that reaches them. */
 const MOMENTS = {
@@ -44,4 +44,28 @@ describe("a restore whose leader dies", () => {
           const events = await agent.http("GET", "/v1/agent/journal");
           assert.match(events.text, /"Undo":"kvorum snapshot restore .*before-restore/);
         }));
+});
+
+describe("a restore of the cluster's own past", () => {
+  it("does not bring back an agent that has left since [slow]", () =>
+    runScenario({ seed: 1, clients: 1 }, async (world) => {
+      const leader = world.leader() ?? assert.fail("no leader");
+      const client = world.agents.at(-1) ?? assert.fail();
+      const isListed = (state = leader.server?.state) =>
+        state?.catalog.node(client.name).value !== undefined;
+      await expectWithin(world, 60_000, () => isListed());
+      const { body } = await leader.http("GET", "/v1/snapshot");
+      client.stop(true);
+      await expectWithin(world, 60_000, () => !isListed());
+
+      const epoch = leader.server?.state.epoch;
+      const sightings: boolean[] = [];
+      world.features.set("observer", {
+        onApplied: (_, state) => {
+          if (state.epoch !== epoch) sightings.push(isListed(state));
+        },
+      });
+      assert.equal((await leader.http("PUT", "/v1/snapshot", { body })).status, 200);
+      assert.deepEqual([...new Set(sightings)], [false]);
+    }));
 });

@@ -40,7 +40,7 @@ export function* keepMaintenance(restore: Restore): Steps {
     if (decision.isFromBackup !== true) putMaintenance(tx, { ...decision, index });
     yield 1;
   }
-  yield* deleteEarlierIdentities(tx, restore);
+  yield* deleteDepartedAgents(tx, restore);
   const checks = restored.checks.by.trouble.valuesUnder(buildCompoundKeyPrefix("critical"));
   for (const check of checks.filter(isMaintenanceMode)) {
     showMaintenance(tx, check);
@@ -54,13 +54,12 @@ export function* keepMaintenance(restore: Restore): Steps {
 }
 
 /**
- * Deletes the nodes of agents that are known to be gone. A machine in maintenance can have had any
- * of their names, and would get traffic there until the leader finds that no member has that name.
+ * Deletes the nodes of agents that are known to be gone, which would get traffic until the leader
+ * finds that no member has their name. A machine in maintenance can have had any of those names.
  */
-function* deleteEarlierIdentities(tx: WriteTx, restore: Restore): Steps {
+function* deleteDepartedAgents(tx: WriteTx, restore: Restore): Steps {
   const { current, restored, acls, snapshotIndex } = restore;
   const active = current.maintenance.rows.valuesUnder("").filter(({ isActive }) => isActive);
-  if (active.length === 0) return;
   const clusterId = findCluster(current)?.id;
   const isOwnCluster =
     acls === "current" || (clusterId !== undefined && clusterId === findCluster(restored)?.id);

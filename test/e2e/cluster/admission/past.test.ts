@@ -95,7 +95,7 @@ describe("a restore", { timeout: 180_000 }, () => {
     assert.match(await server.run(["acl", "token", "list"]), new RegExp(operator.id));
     await server.run(parseUndoCommand(revival.err));
     assert.deepEqual(await listWriters(), [false, false, false, true]);
-    assert.equal(listSavedStates(server).length, 3);
+    assert.equal(listSavedStates(server).length, 4);
 
     // A new cluster gets the snapshot's ACLs once, and then has a past of its own.
     const rebuilt = add({ ...SOLE_SERVER, ...DENYING_ACLS });

@@ -177,6 +177,8 @@ describe("a follower that lags behind the leader", () => {
     await Promise.all(refusals);
     const methods = mock.calls
       .filter((call) => (call.this as RpcTransport).self.id === follower.id)
+      // The background tasks that poll the other servers pass no options.
+      .filter((call) => call.arguments[1] === "KV.Get" || call.arguments[3] !== undefined)
       .map((call) => call.arguments[1])
       .filter((method) => method === "KV.Get" || method === "Status.Server");
     assert.deepEqual(methods, ["Status.Server"]);

@@ -264,7 +264,7 @@ export class StateStore implements TableReadContext {
   }
 
   /**
-   * Returns a read-only copy of the tables in constant time. The copy keeps the rows that are later
+   * Returns an independent copy of the tables in constant time. The copy keeps the rows that are later
    * replaced or deleted in memory. It has no change histories or receipts, and its watches never
    * fire.
    */

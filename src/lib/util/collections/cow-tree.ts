@@ -261,9 +261,9 @@ export class CowTree<V> {
     return { root: this.#root, size: this.#size };
   }
 
-  /** Reverts all changes made since the save point. */
+  /** Reverts to a save point. Later writes leave it unchanged, even if it is of another tree. */
   rollBack(point: SavePoint<V>): void {
-    this.#edition += 1;
+    this.#edition = Math.max(this.#edition, point.root.generation) + 1;
     this.#root = point.root;
     this.#size = point.size;
   }

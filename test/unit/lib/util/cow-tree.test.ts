@@ -141,3 +141,16 @@ describe("CowTree", () => {
     assert.equal(getPrefixRangeEnd(""), undefined);
   });
 });
+
+describe("a tree that takes over another tree's save point", () => {
+  it("writes without changing the other tree, whatever that tree's edition", () => {
+    const original = new CowTree<number>();
+    for (let edition = 0; edition < 4; edition++) {
+      original.set("a", edition);
+      const copy = new CowTree<number>();
+      copy.rollBack(original.save());
+      copy.set("a", -1);
+      assert.equal(original.get("a"), edition);
+    }
+  });
+});

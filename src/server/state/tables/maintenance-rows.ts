@@ -10,7 +10,11 @@ import { REPLAY_RULES } from "../replay-rules.ts";
 import { WATCH_TOPICS } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
 import { buildCompoundKey, buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
-import { getMaintenanceKey, type MaintenanceTarget } from "./maintenance-table.ts";
+import {
+  getMaintenanceKey,
+  type MaintenanceTarget,
+  maintenanceSchema,
+} from "./maintenance-table.ts";
 import type { StateTables } from "./tables.ts";
 
 export function storesMaintenance({ recordedVersion }: WriteTx): boolean {
@@ -42,7 +46,8 @@ export function listMachineMaintenance(
 /** Stores a decision. If there are too many ended ones, forgets the oldest. */
 export function putMaintenance(tx: WriteTx, decision: MaintenanceDecision): void {
   const { maintenance } = tx.tables;
-  const previous = maintenance.put(decision);
+  // Replicas compare encoded rows, so the fields must be in the order of a row from a snapshot.
+  const previous = maintenance.put(maintenanceSchema(decision, "maintenance"));
   if ((previous?.absentSince ?? decision.absentSince) !== undefined) recordAbsenceChange(tx);
   if (maintenance.by.ended.size <= MAX_ENDED_MAINTENANCES) return;
   const [oldest] = maintenance.by.ended.entries();

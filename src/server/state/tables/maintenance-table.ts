@@ -16,25 +16,27 @@ export function getMaintenanceKey({ node, serviceId }: MaintenanceTarget): strin
   return buildCompoundKey(normalizeNameCase(node), normalizeNameCase(serviceId));
 }
 
+export const maintenanceSchema = record<MaintenanceDecision>({
+  node: stringSchema,
+  nodeId: stringSchema,
+  serviceId: stringSchema,
+  serviceName: stringSchema,
+  isActive: booleanSchema,
+  reason: stringSchema,
+  requestedAt: integerSchema,
+  index: integerSchema,
+  isByAgent: optional(booleanSchema),
+  hasAgent: booleanSchema,
+  absentSince: optional(integerSchema),
+  isFromBackup: optional(booleanSchema),
+});
+
 export const MAINTENANCE_TABLE: TableDefinition<
   MaintenanceDecision,
   "nodeId" | "absent" | "ended"
 > = {
   record: 31,
-  stored: record<MaintenanceDecision>({
-    node: stringSchema,
-    nodeId: stringSchema,
-    serviceId: stringSchema,
-    serviceName: stringSchema,
-    isActive: booleanSchema,
-    reason: stringSchema,
-    requestedAt: integerSchema,
-    index: integerSchema,
-    isByAgent: optional(booleanSchema),
-    hasAgent: booleanSchema,
-    absentSince: optional(integerSchema),
-    isFromBackup: optional(booleanSchema),
-  }),
+  stored: maintenanceSchema,
   key: getMaintenanceKey,
   by: {
     nodeId: (row) =>

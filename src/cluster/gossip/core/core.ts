@@ -41,6 +41,7 @@ export class GossipCore {
       state: "alive",
       sinceMs: nowMs,
       suspicion: undefined,
+      claim: undefined,
     };
     members.add(self);
     for (const node of options.known ?? [])
@@ -292,6 +293,7 @@ function toMemberRow(
     state: "alive",
     sinceMs: nowMs,
     suspicion: undefined,
+    claim: undefined,
   };
 }
 

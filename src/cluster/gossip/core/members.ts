@@ -1,5 +1,6 @@
 import { assert } from "../../../lib/util/assert.ts";
 import { shuffleInPlace } from "../../../lib/util/collections/shuffle.ts";
+import type { AliveMessage } from "./messages.ts";
 import type { SuspicionTimer } from "./suspicion.ts";
 import type { GossipAddress, Member, MemberState } from "./types.ts";
 
@@ -14,6 +15,8 @@ export interface MemberRow {
   state: MemberState;
   sinceMs: number;
   suspicion: SuspicionTimer | undefined;
+  /** The latest refused claim to this name from another address. */
+  claim: { readonly message: AliveMessage; readonly atMs: number } | undefined;
 }
 
 /**

@@ -4,6 +4,7 @@ import { areBytesEqual, isSameAddress, type MemberRow, toMember } from "./member
 import type { AliveMessage, DeadMessage, PushPullNode, SuspectMessage } from "./messages.ts";
 import type { GossipCoreState } from "./state.ts";
 import { SuspicionTimer } from "./suspicion.ts";
+import { computeMaxSuspicionTimeoutMs } from "./timing.ts";
 import type { GossipOptions } from "./types.ts";
 
 const NO_BYTES = new Uint8Array();
@@ -61,7 +62,8 @@ export class MembershipMessageHandler {
       );
   }
 
-  alive(message: AliveMessage): void {
+  /** `isDeferred` is true for a claim that has waited for the failure of the name's holder. */
+  alive(message: AliveMessage, isDeferred = false): void {
     const { members, self, options, nowMs } = this.#shared;
     if (message.node === self.name && this.#shared.leaving) return;
     if (!areVersionsSane(message.versions) || !isAddress(message.addr) || message.node === "")
@@ -82,15 +84,18 @@ export class MembershipMessageHandler {
     };
     const row = known ?? this.#addUnknownMember(message.node, address);
     const moved = known !== undefined && !isSameAddress(known, address);
-    if (moved && !this.#canReclaimName(known))
+    if (moved && !isDeferred && !this.#canReclaimName(known)) {
+      known.claim = { message, atMs: nowMs };
       return void this.#shared.effects.push({
         kind: "conflict",
         existing: toMember(known),
         other: message,
       });
+    }
     if (row === self) return this.#handleOwnAlive(message);
-    if (moved && row.state === "suspect") this.declareDead(row.name);
     if (!moved && message.incarnation <= row.incarnation) return void this.#shared.staleMessages++;
+    row.claim = undefined;
+    if (moved && row.state === "suspect") this.declareDead(row.name);
     const was = row.state;
     const changed = !areBytesEqual(row.meta, message.meta);
     row.ip = address.ip;
@@ -157,6 +162,20 @@ export class MembershipMessageHandler {
     members.setState(row, message.from === message.node ? "left" : "dead", { nowMs });
     this.#broadcast(row.name, message);
     this.#shared.effects.push({ kind: "member", change: "leave", member: toMember(row) });
+    if (message.from !== message.node) this.#admitClaimant(row);
+  }
+
+  /**
+   * Gives a failed member's name to a node that has just claimed it. An agent that restarts at a new
+   * address would otherwise count as failed until its next push/pull.
+   */
+  #admitClaimant(row: MemberRow): void {
+    const { members, options, nowMs } = this.#shared;
+    const { claim } = row;
+    row.claim = undefined;
+    if (claim === undefined || options.timing.reclaimMs === 0) return;
+    if (nowMs - claim.atMs <= computeMaxSuspicionTimeoutMs(options.timing, members.size))
+      this.alive(claim.message, true);
   }
 
   declareDead(name: string): void {
@@ -236,6 +255,7 @@ export class MembershipMessageHandler {
       state: "dead",
       sinceMs: nowMs,
       suspicion: undefined,
+      claim: undefined,
     };
     members.add(row);
     return row;

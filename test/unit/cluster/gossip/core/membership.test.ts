@@ -135,6 +135,20 @@ describe("an alive message", () => {
         assert.deepEqual([node.core.member("a")?.ip, node.core.member("a")?.port], [addr, port]);
       }
     });
+
+  for (const [when, waitMs, isRefuted, effects] of [
+    ["just before the holder fails", 0, false, ["leave a", "join a"]],
+    ["long before the holder fails", 3_600_000, false, ["leave a"]],
+    ["before the holder shows that it is alive", 0, true, ["leave a"]],
+  ] as const)
+    it(`from a new address gives "${effects}" if it came ${when}`, () => {
+      const node = createNode("alive", { reclaimMs: 1, plainSwim: true });
+      assert.deepEqual(node.receive(alive("a", 1, { port: 9 })), ["conflict"]);
+      if (isRefuted) node.receive(alive("a", 100));
+      node.nowMs += waitMs;
+      assert.deepEqual(node.receive(dead("a", 100)), effects);
+      assert.equal(node.core.member("a")?.port === 9, effects.length === 2);
+    });
 });
 
 describe("a node's own membership", () => {

@@ -78,7 +78,13 @@ describe("MemberTable", () => {
   function createTable(random: (below: number) => number): MemberTable {
     const table = new MemberTable(random);
     for (const name of "abc")
-      table.add({ ...entry(name), ...addressOf(name), sinceMs: 0, suspicion: undefined });
+      table.add({
+        ...entry(name),
+        ...addressOf(name),
+        sinceMs: 0,
+        suspicion: undefined,
+        claim: undefined,
+      });
     return table;
   }
   const join = (rows: readonly (MemberRow | undefined)[]): string =>

@@ -37,7 +37,8 @@ export async function writeSnapshotFile(
   chunks: AsyncIterable<Uint8Array>,
   signal?: AbortSignal,
 ): Promise<void> {
-  const partial = `${path}.partial`;
+  // Each kind of file has one temporary name, so that crashes cannot leave more and more of them.
+  const partial = `${path.replace(/-\d+\.snap$/, ".snap")}.partial`;
   const guard = new DiskSpaceGuard({ files, directory: dirname(path) });
   const file = guard.wrap(await files.create(partial));
   try {

@@ -1,5 +1,5 @@
 import type { Client } from "../../../../api/client/index.ts";
-import { asJsonObjects } from "../../../../lib/util/json.ts";
+import { getErrorMessage } from "../../../../lib/util/errors.ts";
 import type { Command, Terminal } from "../../../command.ts";
 import { failCommand, runWithClient } from "../../../command-helpers.ts";
 import { escapeToSingleLine } from "../../../escape.ts";
@@ -9,6 +9,7 @@ import { confirmPlan, EXIT_DIFFERENT, isReadOnlyRun } from "../../../plan.ts";
 import { explainAccess } from "../can.ts";
 import { LITERAL_NAMES_FLAG } from "../policy.ts";
 import { ACL_API_FLAGS } from "../resources.ts";
+import { countLinkedTokens, waitForReplication } from "./datacenters.ts";
 import { type AclDefinition, formatDefinition, getLabel } from "./definitions.ts";
 import { type AclPlan, planAclChanges } from "./plan.ts";
 import { readAclFiles } from "./read-files.ts";
@@ -62,6 +63,7 @@ async function applyDirectory(client: Client, flags: FlagSet, terminal: Terminal
   const declared = await readAclFiles(directory, (path) =>
     terminal.error(`Warning: ${escapeToSingleLine(path)} is not HCL, YAML or JSON, and is ignored`),
   );
+  await waitForReplication(client);
   const stored = await readStoredObjects(client);
   const plan = planAclChanges(declared, stored, flags.bool("prune"));
   const verdict = await checkChanges(client, plan.changes);
@@ -125,12 +127,13 @@ async function describeUsedObjects(
   const lines: string[] = [];
   for (const { action, definition, stored } of changes) {
     if (action !== "delete" || definition.kind === "binding-rule") continue;
-    const query = { [definition.kind]: stored.id };
-    const { length } = asJsonObjects(await client.json("GET", "/v1/acl/tokens", { query }));
-    if (length === 0) continue;
-    const users = length === 1 ? "1 token has" : `${length} tokens have`;
+    const reason = await countLinkedTokens(client, { kind: definition.kind, id: stored.id }).then(
+      (count) => count > 0 && `${count === 1 ? "1 token has" : `${count} tokens have`} it`,
+      (error: unknown) => `tokens may have it (${getErrorMessage(error)})`,
+    );
+    if (reason === false) continue;
     lines.push(
-      `Cannot delete ${getLabel(definition)}, because ${users} it. To delete it anyway, add -force`,
+      `Cannot delete ${getLabel(definition)}, because ${reason}. To delete it anyway, add -force`,
     );
   }
   return lines;

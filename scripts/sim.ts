@@ -28,7 +28,7 @@ With --world promises, it checks every promise against every ordered pair of eve
   --kind A,B               Only in these kinds of cluster; an unknown name lists them
   --events A,B             Only this chain of events; an unknown name lists them
   --promise REGEXP         Only the promises with a matching name
-  --sample                 Only each event once`;
+  --sample                 Only a sample that has every event and kind`;
 
 const COVERED_DIRECTORIES = [
   "src/server",
@@ -130,6 +130,8 @@ async function runTable(): Promise<void> {
     await runChain({ ...run, keepsGoing, promises: values.promise }, onFailure, onLine);
     totals.runs++;
     totals.events += run.events.length;
+    if (runs.length > 1)
+      console.error(`Chain ${totals.runs} (${run.kind}): ${getCpuSeconds().toFixed(0)} CPU seconds`);
   }
   console.log(
     `${totals.runs} of ${runs.length} chains with ${totals.events} events, ${totals.failed} rows ` +

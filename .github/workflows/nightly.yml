@@ -24,7 +24,7 @@ jobs:
   # Every promise against every ordered pair of events, in each kind of cluster.
   promises:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4

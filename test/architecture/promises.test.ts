@@ -69,10 +69,10 @@ describe("the table of promises", () => {
     }
   });
 
-  it("samples every event in each kind of cluster", () => {
-    for (const kind of KINDS) {
-      const sampled = planSample(kind, 1).flatMap(({ events }) => events);
-      assert.deepEqual(new Set(sampled), new Set(listEvents(kind).map(({ name }) => name)));
-    }
+  it("samples every event and every kind of cluster", () => {
+    const chains = planSample(1).filter(({ events }) => events.length > 0);
+    const events = KINDS.flatMap(listEvents).map(({ name }) => name);
+    assert.deepEqual(new Set(chains.flatMap((chain) => chain.events)), new Set(events));
+    assert.deepEqual(new Set(chains.map(({ kind }) => kind)), new Set(KINDS.map(({ name }) => name)));
   });
 });

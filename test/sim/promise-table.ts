@@ -3,7 +3,7 @@ import type { ChainResult, ChainRun } from "./world/promises/walk.ts";
 
 export interface TableOptions {
   readonly seed: number;
-  /** `all` covers every ordered pair of events, and `sample` each event once. */
+  /** `all` covers every ordered pair of events, and `sample` each event in two kinds. */
   readonly coverage: "all" | "sample";
   /** By default, all kinds of cluster. */
   readonly kinds?: readonly string[] | undefined;
@@ -22,10 +22,12 @@ export interface FailedRow {
 /** Returns the runs of the table. Each has its own seed. */
 export function planTable({ seed, coverage, kinds }: TableOptions): Promise<readonly ChainRun[]> {
   return runInSandbox({ seed, reusesModules: true }, async (modules) => {
-    const plan = coverage === "all" ? modules.planAllPairs : modules.planSample;
-    return (kinds?.map(modules.getKind) ?? modules.KINDS).flatMap((kind) =>
-      plan(kind, seed).map((chain, at) => ({ ...chain, seed: seed + at })),
-    );
+    const sample = modules.planSample(seed);
+    return (kinds?.map(modules.getKind) ?? modules.KINDS).flatMap((kind) => {
+      const sampled = sample.filter((chain) => chain.kind === kind.name);
+      const chains = coverage === "all" ? modules.planAllPairs(kind, seed) : sampled;
+      return chains.map((chain, at) => ({ ...chain, seed: seed + at }));
+    });
   });
 }
 

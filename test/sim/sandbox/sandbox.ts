@@ -17,6 +17,9 @@ import { createTimeGlobals } from "./time.ts";
 
 export const BUNDLE_NAME = "/world-bundle.js";
 
+/** Modules keep references to killed agents, which take about a gigabyte by then. */
+const MAX_EVENTS_PER_COPY = 1_500_000;
+
 export type WorldModules = typeof WorldModule;
 
 interface SandboxOptions {
@@ -34,6 +37,8 @@ interface Surroundings extends Pick<Sandbox, "scheduler" | "sockets" | "mounts">
 interface ModuleCopy {
   readonly modules: WorldModules;
   readonly current: Surroundings;
+  /** The number of events in the runs that it has served. */
+  events: number;
 }
 
 const requirePackage = createRequire(import.meta.url);
@@ -69,7 +74,8 @@ export async function runInSandbox<T>(
     const result = await use(copy.modules, { scheduler, sockets, mounts, readFixture });
     // The queues that modules share finish their work without a delay.
     await scheduler.run(0);
-    if (reusesModules) idleCopy = copy;
+    copy.events += scheduler.events;
+    if (reusesModules && copy.events < MAX_EVENTS_PER_COPY) idleCopy = copy;
     return result;
   } catch (error) {
     if (error instanceof Error) error.message = nameSourceFiles(error.message, code);
@@ -126,7 +132,7 @@ function loadCopy(code: string, current: Surroundings): ModuleCopy {
   };
   evaluate ??= compileFunction(code, Object.keys(globals), { filename: BUNDLE_NAME });
   evaluate(...Object.values(globals));
-  return { modules: module.exports as WorldModules, current };
+  return { modules: module.exports as WorldModules, current, events: 0 };
 }
 
 function readFixture(path: string): Buffer {

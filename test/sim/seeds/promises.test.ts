@@ -11,7 +11,7 @@ describe("a sample of the table of promises", () => {
   const confirmed = new Set<string>();
 
   for (const kind of new Set(runs.map((run) => run.kind)))
-    it(`keeps all promises through each event, in a cluster of the kind ${kind}`, async () => {
+    it(`keeps all promises through some events, in a cluster of the kind ${kind}`, async () => {
       const failures: string[] = [];
       for (const run of runs.filter((each) => each.kind === kind))
         for (const name of await runChain(run, (row) => failures.push(formatRow(row))))

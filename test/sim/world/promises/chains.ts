@@ -3,7 +3,7 @@ import { SimRandom } from "../../engine/random.ts";
 import type { Chain } from "../interfaces.ts";
 import { DOWNGRADE, UPGRADE } from "./events/upgrades.ts";
 import { listEvents } from "./events.ts";
-import type { ClusterKind } from "./kinds.ts";
+import { type ClusterKind, INIT_KIND, KINDS, TLS_KIND } from "./kinds.ts";
 
 /** A longer chain saves setups, but takes longer to replay. */
 const TRAILS_PER_CHAIN = 2;
@@ -23,14 +23,22 @@ export function planAllPairs(kind: ClusterKind, seed: number): readonly Chain[] 
   return chains.map((each) => ({ kind: kind.name, events: each }));
 }
 
-/** Returns chains that have each of the kind's events once. */
-export function planSample(kind: ClusterKind, seed: number): readonly Chain[] {
-  const random = new SimRandom(seed, `sample of ${kind.name}`);
-  const events = shuffle(listRepeatable(kind), random);
-  return [events.slice(2), [events[0] ?? "", DOWNGRADE, UPGRADE, events[1] ?? ""]].map((each) => ({
-    kind: kind.name,
-    events: each,
-  }));
+/** Returns chains in which each event occurs in `init` or `tls`, and in one other kind. */
+export function planSample(seed: number): readonly Chain[] {
+  const random = new SimRandom(seed, "sample");
+  const main = [INIT_KIND, TLS_KIND];
+  const chains: Chain[] = [];
+  for (const group of [main, KINDS.filter((kind) => !main.includes(kind))]) {
+    const dealt = new Map(shuffle(group, random).map((kind) => [kind, [] as string[]]));
+    for (const event of shuffle([...new Set(group.flatMap(listRepeatable))], random)) {
+      const eligible = [...dealt].filter(([kind]) => listRepeatable(kind).includes(event));
+      const [shortest] = eligible.map(([, events]) => events).sort((a, b) => a.length - b.length);
+      shortest?.push(event);
+    }
+    for (const [{ name }, events] of dealt) chains.push({ kind: name, events });
+    chains.push({ kind: random.pick(group).name, events: [DOWNGRADE, UPGRADE] });
+  }
+  return chains;
 }
 
 function listRepeatable(kind: ClusterKind): readonly string[] {

@@ -232,8 +232,8 @@ export class Ledger {
     site.trace(`BROKEN: ${describe(entry)}: ${text}`);
     const via = entry.via === undefined ? "" : ` (decided by ${entry.via})`;
     this.breaches.push({ promise: entry.promise.name, text: `${text}${via}` });
-    const { decide, revise, isSpent } = entry.decision ?? {};
-    if (entry.via !== undefined && !decide && !revise && !isSpent) this.isBeyondRepair = true;
+    const canBeMadeAgain = entry.decision?.decide !== undefined || entry.promise.endedBy.length > 0;
+    if (entry.via !== undefined && !canBeMadeAgain) this.isBeyondRepair = true;
     setDecision(entry, undefined);
   }
 }

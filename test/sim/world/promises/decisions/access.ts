@@ -210,7 +210,7 @@ export const ATOMIC_APPLY: Commitment = {
     }
     await applying;
     const duringApply = gap?.isBroken ? broken(`during an apply, ${gap.text}`) : undefined;
-    return { probe: async (agent) => duringApply ?? judge(agent), isSpent: () => false };
+    return { probe: async (agent) => duringApply ?? judge(agent) };
   },
 };
 

@@ -97,8 +97,7 @@ export const LATEST_MAINTENANCE_REQUEST: Commitment = {
 export const NODE_CHECKS_FIRST: Commitment = {
   name: "no instance is visible before the checks of its node",
   methods: [],
-  // A foreign snapshot has neither.
-  endedBy: ["previous format"],
+  endedBy: [],
   vias: ["http"],
   canBeMade: (site) => site.hasCurrentFormat,
   async prepare(cluster) {
@@ -115,7 +114,6 @@ export const NODE_CHECKS_FIRST: Commitment = {
     return {
       probe: async (agent) => judge(await readHealth(agent, target)),
       watch: { path: `health/service/${target.id}`, judge },
-      isSpent: () => false,
     };
   },
 };

@@ -7,6 +7,7 @@ import { isSwarm, TLS_KIND } from "../kinds.ts";
 import type { Site } from "../site/site.ts";
 import { readSwarmInfo } from "../site/swarm.ts";
 import { defineObjects, EDITED } from "./objects.ts";
+import { waitForReplication } from "./revocations.ts";
 
 const IMAGE = "sim/serve";
 const RBAC = "/apis/rbac.authorization.k8s.io/v1";
@@ -238,6 +239,7 @@ function defineKubernetesRevocation(name: string, account: string, path: string)
       return {
         async decide() {
           await callKubernetes(site, "DELETE", path);
+          await waitForReplication(site);
         },
         probe: async (agent) =>
           judgeStatus("its token", await listPods(agent, revoked), {

@@ -119,15 +119,17 @@ async function restore(
   let isRunning = true;
   const sending = sendRestore(cluster, backup, options).finally(() => (isRunning = false));
   const [result] = await Promise.all([sending, options.disturb?.(() => isRunning)]);
+  // A leader of the previous release does not record its restores for its successor.
+  const mayBeVague = options.disturb !== undefined && !site.hasCurrentFormat;
+  if (result.code !== 0 && options.disturb !== undefined) {
+    if (!mayBeVague) await expectUnchanged(cluster, before.mark, result);
+    return restore(cluster, backup);
+  }
   const [, server, flag, path] = UNDO_COMMAND.exec(result.output) ?? [];
   if (result.code === 0 && server !== undefined && path !== undefined)
     backups.undo = { ...before, server, path, restoresAcls: flag !== undefined };
-  else if (options.disturb === undefined || result.code === 0)
+  else if (!mayBeVague)
     site.fail(BACKUP_RESTORES.name, `the restore fails, or names no undo: ${result.output}`);
-  else {
-    await expectUnchanged(cluster, before.mark, result);
-    return restore(cluster, backup);
-  }
   backups.contents = backup;
   backups.restores++;
   cluster.syncedRuns.clear();
@@ -146,7 +148,6 @@ async function expectUnchanged(
   mark: string,
   { output }: CommandResult,
 ): Promise<void> {
-  if (!site.hasCurrentFormat) return;
   const { text } = await site.administer("GET", `kv/${MARK_KEY}?raw`);
   if (text !== mark) site.fail(BACKUP_RESTORES.name, `it has taken effect, but says: ${output}`);
   if (!output.includes(NO_EFFECT)) site.fail(BACKUP_RESTORES.name, `no outcome is in: ${output}`);

@@ -5,7 +5,7 @@ import type { OperatedCluster } from "./cluster.ts";
 export const MARK_KEY = "mark";
 
 /** The cluster whose ACLs a store has. `consul` is one without ACLs. */
-export type AclOrigin = "own" | "staging" | "consul";
+type AclOrigin = "own" | "staging" | "consul";
 
 /** What the operator knows about the state of a store. */
 export interface StoreContents {

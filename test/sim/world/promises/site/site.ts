@@ -21,7 +21,7 @@ import type { ClusterKind } from "../kinds.ts";
 
 /** Accepts the notifications of the cluster. */
 export const WEBHOOK = "https://hooks.test/";
-export const DAY_MS = 86_400_000;
+const DAY_MS = 86_400_000;
 /** The lifetime that `tls cert create` gives a certificate. */
 const CERTIFICATE_DAYS = 365;
 /** Shorter than the default, because every revocation waits for it. */
@@ -32,12 +32,14 @@ export const RETRY_DELAY_MS = 500;
 /** The first addresses of the machines, and those to which they move. */
 const OWN_NETWORKS = ["10.0.0.0/24", "10.0.3.0/24"];
 
-/** The table has thousands of events, in which the default waits would take most of the time. */
+/** The table has thousands of events, in which the default waits and logs would take most of the time. */
 const SHORT_WAITS: Settings = {
   ae_interval: "4s",
   gossip_lan: { suspicion_mult: 2, probe_interval: "500ms", probe_timeout: "200ms" },
   performance: { leave_drain_time: "200ms" },
   ports: { serf_wan: -1 },
+  raft_snapshot_threshold: 400,
+  raft_trailing_logs: 100,
 };
 
 /** What the operator keeps for one machine. */

@@ -131,7 +131,9 @@ async function runTable(): Promise<void> {
     totals.runs++;
     totals.events += run.events.length;
     if (runs.length > 1)
-      console.error(`Chain ${totals.runs} (${run.kind}): ${getCpuSeconds().toFixed(0)} CPU seconds`);
+      console.error(
+        `Chain ${totals.runs} (${run.kind}): ${getCpuSeconds().toFixed(0)} CPU seconds`,
+      );
   }
   console.log(
     `${totals.runs} of ${runs.length} chains with ${totals.events} events, ${totals.failed} rows ` +

@@ -71,12 +71,14 @@ describe("the passes of CI", () => {
     assert.deepEqual(planned.flatMap((job) => job.files).sort(), added.toSorted());
   });
 
-  it("give npm run ok every slow test, and the simulation of the combined mechanisms", () => {
+  it("give npm run ok every slow test, the combined simulation and the sample of promises", () => {
     assert.match(JSON.parse(readProjectFile("package.json")).scripts.ok, /test -- --pass unit$/);
     const slowJobs = planPass(files, "unit").filter(({ suite }) => suite === "e2e");
     assert.deepEqual(
       slowJobs.flatMap((job) => job.files).sort(),
-      files.filter((file) => !hasOwnProcess(file) || file.includes("seeds/seeds-recoveries")),
+      files.filter(
+        (file) => !hasOwnProcess(file) || /seeds\/(seeds-recoveries|promises)/.test(file),
+      ),
     );
   });
 

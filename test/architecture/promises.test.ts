@@ -73,6 +73,9 @@ describe("the table of promises", () => {
     const chains = planSample(1).filter(({ events }) => events.length > 0);
     const events = KINDS.flatMap(listEvents).map(({ name }) => name);
     assert.deepEqual(new Set(chains.flatMap((chain) => chain.events)), new Set(events));
-    assert.deepEqual(new Set(chains.map(({ kind }) => kind)), new Set(KINDS.map(({ name }) => name)));
+    assert.deepEqual(
+      new Set(chains.map(({ kind }) => kind)),
+      new Set(KINDS.map(({ name }) => name)),
+    );
   });
 });

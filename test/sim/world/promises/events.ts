@@ -4,7 +4,6 @@ import * as outages from "./events/outages.ts";
 import * as restores from "./events/restores.ts";
 import * as tokens from "./events/tokens.ts";
 import * as upgrades from "./events/upgrades.ts";
-import type { ClusterEvent } from "./interfaces.ts";
 import {
   type ClusterKind,
   hasAcls,
@@ -13,6 +12,7 @@ import {
   hasPeers,
   isSwarm,
 } from "./kinds.ts";
+import type { ClusterEvent } from "./site/cluster.ts";
 
 const hasOwnAgentTokens = (kind: ClusterKind): boolean => hasAcls(kind) && !kind.isSwarm;
 const COMBINED = "It is a part of `token-rotations`";

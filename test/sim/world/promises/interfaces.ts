@@ -2,7 +2,6 @@ import type { MethodName } from "../../../../src/model/index.ts";
 import type { HttpResult, WorldAgent } from "../interfaces.ts";
 import type { EndingName } from "./endings.ts";
 import type { ClusterKind } from "./kinds.ts";
-import type { OperatedCluster } from "./site/cluster.ts";
 import type { Site } from "./site/site.ts";
 
 /** How the operator sends a request: with the `kvorum` command, or to the HTTP API. */
@@ -15,7 +14,7 @@ export type Finding =
   | { readonly isBroken: boolean; readonly text: string };
 
 /** A promise of the manual. The table in `promises.ts` lists them. */
-export interface Commitment {
+export interface PromiseDefinition<Cluster = never> {
   readonly name: string;
   /** The writing RPC methods that making it calls. A run fails if one is not called. */
   readonly methods: readonly MethodName[];
@@ -30,7 +29,7 @@ export interface Commitment {
    * Creates the state that precedes the decision, which the cluster's backup will contain. After an
    * ending, it runs again, and must use the same names. Without it, only events make the decision.
    */
-  readonly prepare?: (cluster: OperatedCluster, via: Via) => Promise<Decision>;
+  readonly prepare?: (cluster: Cluster, via: Via) => Promise<Decision>;
 }
 
 /** One use of a promise. */
@@ -47,20 +46,6 @@ export interface Decision {
   revise?(away?: readonly WorldAgent[]): Promise<void>;
   /** Returns whether nothing is left to check, so that the decision should be made again. */
   isSpent?(): boolean;
-}
-
-/** Something that happens to a cluster. The table in `events.ts` lists them. */
-export interface ClusterEvent {
-  /** The name for `--events`, and in a year, for `--with` and `--without`. */
-  readonly name: string;
-  /** By default, it can happen in every kind of cluster. */
-  readonly appliesTo?: (kind: ClusterKind) => boolean;
-  /** The fraction of eligible years in which it occurs. Without it, no year draws the event. */
-  readonly yearShare?: number;
-  /** Why only years have the event, and the table does not pair it with the others. */
-  readonly unpairedBecause?: string;
-  /** Acts as the manual says. Resolves with false if that is not possible now. */
-  perform(cluster: OperatedCluster): Promise<boolean>;
 }
 
 /** A promise that was not kept, or an invariant of the cluster that was violated. */

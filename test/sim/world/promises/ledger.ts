@@ -3,9 +3,8 @@ import { markActivity, setActivityEndListener } from "../../../../src/lib/util/a
 import { defineExemption } from "../cases.ts";
 import type { WorldAgent } from "../interfaces.ts";
 import { ENDINGS, type EndingName, mayInvoke } from "./endings.ts";
-import type { Breach, Commitment, Decision, Finding, Via } from "./interfaces.ts";
-import type { OperatedCluster } from "./site/cluster.ts";
-import { PATIENCE_MS } from "./site/site.ts";
+import type { Breach, Decision, Finding, PromiseDefinition, Via } from "./interfaces.ts";
+import { PATIENCE_MS, type Site } from "./site/site.ts";
 
 /** Each decision is polled at a random time in each period of an event. The periods grow. */
 const POLL_PERIOD_MS = { first: 700, growth: 4, max: 10_000 };
@@ -18,7 +17,7 @@ const countEnding = new Map(
 
 /** A promise as it is made through one interface, or by one event. */
 interface Entry {
-  readonly promise: Commitment;
+  readonly promise: PromiseDefinition;
   /** `undefined` if an event has made the decision, so that it is not made again. */
   readonly via: Via | undefined;
   /** `undefined` while the promise is not in force. */
@@ -26,6 +25,9 @@ interface Entry {
   /** Rises with each change, so that an answer to an earlier question is not judged. */
   version: number;
 }
+
+/** Runs the `prepare` of a promise in the ledger's cluster. */
+type Prepare = (promise: PromiseDefinition, via: Via) => Promise<Decision>;
 
 /** The decisions that are in force at one moment. */
 export type Decisions = ReadonlyMap<Entry, Decision | undefined>;
@@ -37,17 +39,19 @@ export class Ledger {
   readonly confirmed = new Set<string>();
   /** Whether a promise is broken that no decision can mend, so that the run cannot go on. */
   isBeyondRepair = false;
-  readonly #cluster: OperatedCluster;
-  readonly #promises: readonly Commitment[];
+  readonly #site: Site;
+  readonly #prepare: Prepare;
+  readonly #promises: readonly PromiseDefinition[];
   readonly #entries = new Set<Entry>();
   readonly #madeBefore = new Set<Entry>();
   /** The decisions that a running restore will bring back. */
   readonly #returning = new Map<Entry, Decision | undefined>();
   #event = "";
 
-  constructor(cluster: OperatedCluster, promises: readonly Commitment[]) {
-    const { kind, random } = cluster.site;
-    this.#cluster = cluster;
+  constructor(site: Site, promises: readonly PromiseDefinition[], prepare: Prepare) {
+    const { kind, random } = site;
+    this.#site = site;
+    this.#prepare = prepare;
     this.#promises = promises.filter(({ appliesTo }) => appliesTo?.(kind) ?? true);
     for (const promise of this.#promises) {
       if (promise.prepare === undefined) continue;
@@ -57,7 +61,7 @@ export class Ledger {
   }
 
   /** Adds a decision that an event has made. */
-  add(promise: Commitment, decision: Decision): void {
+  add(promise: PromiseDefinition, decision: Decision): void {
     if (this.#promises.includes(promise))
       this.#entries.add({ promise, via: undefined, decision, version: 0 });
   }
@@ -82,7 +86,7 @@ export class Ledger {
   async pollDuring<T>(event: string, work: () => Promise<T>): Promise<T> {
     const polling = new AbortController();
     this.#event = event;
-    if (!this.#cluster.site.hasCurrentFormat && mayInvoke(event, "previous format"))
+    if (!this.#site.hasCurrentFormat && mayInvoke(event, "previous format"))
       this.end("previous format");
     for (const entry of this.#entries) {
       void this.#poll(entry, polling.signal);
@@ -99,10 +103,14 @@ export class Ledger {
   }
 
   /** Probes one promise through an agent without a pause, until `isDone` returns true. */
-  async pollClosely(promise: Commitment, agent: WorldAgent, isDone: () => boolean): Promise<void> {
+  async pollClosely(
+    promise: PromiseDefinition,
+    agent: WorldAgent,
+    isDone: () => boolean,
+  ): Promise<void> {
     const entries = [...this.#entries].filter((entry) => entry.promise === promise);
     do {
-      await this.#cluster.site.world.scheduler.sleep(1);
+      await this.#site.world.scheduler.sleep(1);
       for (const entry of entries) await this.#ask(entry, (each) => each.probe(agent, false));
     } while (!isDone());
   }
@@ -112,7 +120,7 @@ export class Ledger {
     await Promise.all([...entries].map((entry) => this.#confirm(entry)));
   }
 
-  confirmOne(promise: Commitment): Promise<void> {
+  confirmOne(promise: PromiseDefinition): Promise<void> {
     return this.confirm([...this.#entries].filter((entry) => entry.promise === promise));
   }
 
@@ -130,9 +138,9 @@ export class Ledger {
 
   /** Makes each decision that is not in force. `saveBackup` runs before any takes effect. */
   async makeMissing(saveBackup?: () => Promise<void>): Promise<void> {
-    const { site } = this.#cluster;
+    const site = this.#site;
     const drafts = new Map<Entry, Decision>();
-    const called = new Map<Commitment, Set<string>>();
+    const called = new Map<PromiseDefinition, Set<string>>();
     const getCalls = ({ promise }: Entry): Set<string> =>
       called.set(promise, called.get(promise) ?? new Set()).get(promise) ?? new Set();
     for (const entry of this.#entries) {
@@ -141,7 +149,7 @@ export class Ledger {
       if (promise.canBeMade?.(site) === false) continue;
       using _recording = recordCalls(getCalls(entry));
       site.trace(`preparing: ${describe(entry)}`);
-      drafts.set(entry, await (promise.prepare ?? assert.fail())(this.#cluster, via));
+      drafts.set(entry, await this.#prepare(promise, via));
     }
     const firsts = [...drafts.keys()].filter((entry) => !this.#madeBefore.has(entry));
     for (const entry of firsts) await this.#expectUndecided(entry, drafts.get(entry));
@@ -164,7 +172,7 @@ export class Ledger {
   /** Checks that the probe can fail, because it must do so before the decision. */
   async #expectUndecided(entry: Entry, draft: Decision | undefined): Promise<void> {
     if (draft?.decide === undefined) return;
-    const { site } = this.#cluster;
+    const site = this.#site;
     await site.waitFor(`the probe of "${describe(entry)}" fails before the decision`, async () => {
       const finding = await draft.probe(site.random.pick(site.runningServers), false);
       return finding?.isBroken === true;
@@ -172,7 +180,7 @@ export class Ledger {
   }
 
   async #confirm(entry: Entry): Promise<void> {
-    const { site } = this.#cluster;
+    const site = this.#site;
     const { scheduler } = site.world;
     const deadline = scheduler.now + PATIENCE_MS;
     for (; entry.decision !== undefined; await scheduler.sleep(RETRY_MS)) {
@@ -188,7 +196,7 @@ export class Ledger {
   }
 
   async #poll(entry: Entry, signal: AbortSignal): Promise<void> {
-    const { world, random } = this.#cluster.site;
+    const { world, random } = this.#site;
     const { first, growth, max } = POLL_PERIOD_MS;
     for (let periodMs = first; ; periodMs = Math.min(periodMs * growth, max)) {
       const delayMs = random.between(0, periodMs);
@@ -201,7 +209,7 @@ export class Ledger {
   }
 
   async #watch(entry: Entry, signal: AbortSignal): Promise<void> {
-    const { world } = this.#cluster.site;
+    const { world } = this.#site;
     const { watch } = entry.decision ?? {};
     for (let index = "0"; watch !== undefined && !signal.aborted; ) {
       const { version } = entry;
@@ -228,7 +236,7 @@ export class Ledger {
   }
 
   #report(entry: Entry, text: string): void {
-    const { site } = this.#cluster;
+    const site = this.#site;
     site.trace(`BROKEN: ${describe(entry)}: ${text}`);
     const via = entry.via === undefined ? "" : ` (decided by ${entry.via})`;
     this.breaches.push({ promise: entry.promise.name, text: `${text}${via}` });

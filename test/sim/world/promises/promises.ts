@@ -6,7 +6,7 @@ import * as objects from "./decisions/objects.ts";
 import * as restores from "./decisions/restores.ts";
 import { REVOCATIONS } from "./decisions/revocations.ts";
 import * as workloads from "./decisions/workloads.ts";
-import type { Commitment } from "./interfaces.ts";
+import type { Commitment } from "./site/cluster.ts";
 
 /** Everything that must stay in force through the events. A run makes them in this order. */
 export const PROMISES: readonly Commitment[] = [

@@ -3,11 +3,13 @@ import type { Chain } from "../interfaces.ts";
 import { checkReplicasMatch } from "../replicas.ts";
 import { AgentWorld, type Sandbox } from "../world.ts";
 import { MEMBERS_ADMITTED } from "./decisions/access.ts";
+import { REVOCATION_RECORDER } from "./decisions/revocations.ts";
 import { beginTrial, DOWNGRADE, UPGRADE } from "./events/upgrades.ts";
 import { listEvents } from "./events.ts";
-import type { Breach, ClusterEvent } from "./interfaces.ts";
+import type { Breach } from "./interfaces.ts";
 import { type ClusterKind, getKind } from "./kinds.ts";
 import { PROMISES } from "./promises.ts";
+import type { ClusterEvent } from "./site/cluster.ts";
 import { OperatedCluster } from "./site/cluster.ts";
 
 export interface ChainRun extends Chain {
@@ -36,7 +38,10 @@ export async function walkChain(sandbox: Sandbox, run: ChainRun): Promise<ChainR
   const promises = PROMISES.filter(({ name }) => new RegExp(run.promises ?? "").test(name));
   if (promises.length === 0) throw new Error(`No promise matches "${run.promises}"`);
   const world = createWorld(sandbox, run, kind);
-  const cluster = new OperatedCluster(world, new SimRandom(run.seed, "operator"), kind, promises);
+  const cluster = new OperatedCluster(world, new SimRandom(run.seed, "operator"), kind, {
+    promises,
+    recorder: REVOCATION_RECORDER,
+  });
   const { ledger, backups } = cluster;
   const breaches: ChainResult["breaches"][number][] = [];
   let step = 0;

@@ -1,10 +1,10 @@
 import type { SimRandom } from "../../engine/random.ts";
 import { defineCases } from "../cases.ts";
 import type { Feature, FeatureRun, World } from "../interfaces.ts";
-import { REVOCATIONS } from "../promises/decisions/revocations.ts";
+import { REVOCATION_RECORDER, REVOCATIONS } from "../promises/decisions/revocations.ts";
 import { switchOn } from "../promises/events/machines.ts";
-import type { ClusterEvent } from "../promises/interfaces.ts";
 import { INIT_KIND, TLS_KIND } from "../promises/kinds.ts";
+import type { ClusterEvent } from "../promises/site/cluster.ts";
 import { OperatedCluster } from "../promises/site/cluster.ts";
 import { YEAR_EVENTS } from "./shares.ts";
 
@@ -32,7 +32,10 @@ export const YEAR_FEATURES: readonly Feature[] = [
 
 function createRun(world: World, random: SimRandom): FeatureRun {
   const kind = world.plan.swarm ? INIT_KIND : TLS_KIND;
-  const cluster = new OperatedCluster(world, random, kind, REVOCATIONS);
+  const cluster = new OperatedCluster(world, random, kind, {
+    promises: REVOCATIONS,
+    recorder: REVOCATION_RECORDER,
+  });
   return {
     ...cluster.createHooks(),
     async setUp() {

@@ -1,7 +1,7 @@
 import type { AgentRun, WorldAgent } from "../../interfaces.ts";
 import { describeResult } from "../../requests.ts";
 import { broken, judgeRead, judgeText, unsure } from "../findings.ts";
-import type { Commitment } from "../interfaces.ts";
+import type { Commitment } from "../site/cluster.ts";
 import type { Site } from "../site/site.ts";
 
 /** The header has whole milliseconds, and a server hears of a commit with the next heartbeat. */

@@ -2,9 +2,9 @@ import type { WorldAgent } from "../../interfaces.ts";
 import { describeResult } from "../../requests.ts";
 import { REPLACED_ACLS } from "../endings.ts";
 import { broken, unsure } from "../findings.ts";
-import type { Commitment, Decision } from "../interfaces.ts";
+import type { Decision } from "../interfaces.ts";
 import { hasAcls } from "../kinds.ts";
-import type { OperatedCluster } from "../site/cluster.ts";
+import type { Commitment, OperatedCluster } from "../site/cluster.ts";
 import { createSession } from "./keys.ts";
 
 /** Each outlasts a few events. A token cannot have less than a minute, or a session than 10 s. */

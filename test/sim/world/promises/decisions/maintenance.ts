@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import type { HttpResult, WorldAgent } from "../../interfaces.ts";
 import { describeResult } from "../../requests.ts";
 import { broken, unsure } from "../findings.ts";
-import type { Commitment, Decision, Finding, Via } from "../interfaces.ts";
+import type { Decision, Finding, Via } from "../interfaces.ts";
 import { hasPeers } from "../kinds.ts";
-import type { OperatedCluster } from "../site/cluster.ts";
+import type { Commitment, OperatedCluster } from "../site/cluster.ts";
 
 const NODE_CHECK = "disk";
 /** Covers the gossip that tells an agent about a request that was made elsewhere. */

@@ -1,8 +1,8 @@
 import type { WorldAgent } from "../../interfaces.ts";
 import { judgeText } from "../findings.ts";
-import type { Commitment, Via } from "../interfaces.ts";
+import type { Via } from "../interfaces.ts";
 import { SERVICE } from "../site/applications.ts";
-import type { OperatedCluster } from "../site/cluster.ts";
+import type { Commitment, OperatedCluster } from "../site/cluster.ts";
 import type { Request } from "../site/operator.ts";
 import { WEBHOOK } from "../site/site.ts";
 

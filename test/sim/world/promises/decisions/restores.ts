@@ -1,8 +1,9 @@
 import type { WorldAgent } from "../../interfaces.ts";
 import { ALLOWED, DENIED, judgeAccess, judgeRead, unsure } from "../findings.ts";
-import type { Commitment, Decision, Finding } from "../interfaces.ts";
+import type { Decision, Finding } from "../interfaces.ts";
 import { hasAcls } from "../kinds.ts";
 import { type Backups, MARK_KEY, type StoreContents } from "../site/backups.ts";
+import type { Commitment } from "../site/cluster.ts";
 import { READER_RULES, SECRET_KEY } from "./revocations.ts";
 
 export const BACKUP_RESTORES: Commitment = {

@@ -9,9 +9,9 @@ import { defineCases } from "../../cases.ts";
 import type { WorldAgent } from "../../interfaces.ts";
 import { REPLACED_ACLS } from "../endings.ts";
 import { ALLOWED, broken, DENIED, judgeAccess, judgeStatus, unsure } from "../findings.ts";
-import type { Commitment, Decision, Finding, Via } from "../interfaces.ts";
+import type { Decision, Finding, Via } from "../interfaces.ts";
 import { demandsCertificates, hasAcls, hasGossipKey, isSwarm } from "../kinds.ts";
-import type { OperatedCluster } from "../site/cluster.ts";
+import type { Commitment, OperatedCluster, RevocationRecorder } from "../site/cluster.ts";
 import { acceptsCertificate, acceptsGossipKey, tryJoin } from "../site/outsider.ts";
 import { readCertificate, type Site, TOKEN_TTL_MS } from "../site/site.ts";
 import { inspectSwarm, readJoinAddress, removeNode, replaceJoinToken } from "../site/swarm.ts";
@@ -237,3 +237,9 @@ export const REVOCATIONS: readonly Commitment[] = [
   REMOVED_NODE,
   REPLACED_JOIN_TOKEN,
 ];
+
+export const REVOCATION_RECORDER: RevocationRecorder = {
+  recordToken: (cluster, token) => cluster.ledger.add(REVOKED_TOKEN, refuseToken(cluster, token)),
+  recordCertificate: ({ site, ledger }, certificate) =>
+    ledger.add(REVOKED_CERTIFICATE, refuseCertificate(site, certificate, "a CA rotation")),
+};

@@ -1,6 +1,6 @@
 import { generateUuid } from "../../../../../src/server/index.ts";
-import type { Decisions } from "../ledger.ts";
-import type { OperatedCluster } from "./cluster.ts";
+import type { Decisions, Ledger } from "../ledger.ts";
+import type { OperatedSite } from "./operator.ts";
 
 export const MARK_KEY = "mark";
 
@@ -39,10 +39,10 @@ export class Backups {
   restores = 0;
   /** A token that only this cluster has, and the management token of the staging cluster. */
   readonly witnesses: Readonly<Record<"own" | "staging", string>>;
-  readonly #cluster: OperatedCluster;
+  readonly #cluster: OperatedSite & { readonly ledger: Ledger };
   #staging: Backup | undefined;
 
-  constructor(cluster: OperatedCluster) {
+  constructor(cluster: OperatedSite & { readonly ledger: Ledger }) {
     const { random } = cluster.site;
     this.#cluster = cluster;
     this.witnesses = { own: generateUuid(random), staging: generateUuid(random) };

@@ -4,8 +4,7 @@ import type { SimRandom } from "../../../engine/random.ts";
 import { addWebServer } from "../../api.ts";
 import { defineExemption } from "../../cases.ts";
 import type { AgentRun, FeatureRun, World, WorldAgent } from "../../interfaces.ts";
-import { REVOKED_CERTIFICATE, refuseCertificate } from "../decisions/revocations.ts";
-import type { ClusterEvent, Commitment } from "../interfaces.ts";
+import type { PromiseDefinition } from "../interfaces.ts";
 import type { ClusterKind } from "../kinds.ts";
 import { Ledger } from "../ledger.ts";
 import { Applications } from "./applications.ts";
@@ -14,9 +13,31 @@ import { DiscoveryRule } from "./discovery-rule.ts";
 import { Operator } from "./operator.ts";
 import { Site, WEBHOOK } from "./site.ts";
 import { inspectSwarm } from "./swarm.ts";
-import { Tokens } from "./tokens.ts";
+import { type Token, Tokens } from "./tokens.ts";
 
 const countStranded = defineExemption("an instance that returns without a valid token");
+
+export type Commitment = PromiseDefinition<OperatedCluster>;
+
+/** Something that happens to a cluster. The table in `events.ts` lists them. */
+export interface ClusterEvent {
+  /** The name for `--events`, and in a year, for `--with` and `--without`. */
+  readonly name: string;
+  /** By default, it can happen in every kind of cluster. */
+  readonly appliesTo?: (kind: ClusterKind) => boolean;
+  /** The fraction of eligible years in which it occurs. Without it, no year draws the event. */
+  readonly yearShare?: number;
+  /** Why only years have the event, and the table does not pair it with the others. */
+  readonly unpairedBecause?: string;
+  /** Acts as the manual says. Resolves with false if that is not possible now. */
+  perform(cluster: OperatedCluster): Promise<boolean>;
+}
+
+/** Adds the credentials that events have retired to a cluster's ledger. */
+export interface RevocationRecorder {
+  recordToken(cluster: OperatedCluster, token: Token): void;
+  recordCertificate(cluster: OperatedCluster, certificate: CertificateKeyPair): void;
+}
 
 /** A cluster with its operator, applications and promises, to which events happen. */
 export class OperatedCluster {
@@ -31,15 +52,28 @@ export class OperatedCluster {
   expiringCertificate: CertificateKeyPair | undefined;
   /** The processes whose instances have been in the catalog since the last restore. */
   syncedRuns = new Set<AgentRun | undefined>();
+  readonly #recorder: RevocationRecorder;
 
-  constructor(world: World, random: SimRandom, kind: ClusterKind, promises: readonly Commitment[]) {
+  constructor(
+    world: World,
+    random: SimRandom,
+    kind: ClusterKind,
+    {
+      promises,
+      recorder,
+    }: { readonly promises: readonly Commitment[]; readonly recorder: RevocationRecorder },
+  ) {
+    this.#recorder = recorder;
     this.site = new Site(world, random, kind);
     this.operator = new Operator(this.site);
-    this.tokens = new Tokens(this);
+    this.tokens = new Tokens(this, (token) => recorder.recordToken(this, token));
     this.applications = new Applications(this.site, this.tokens);
     this.discovery = new DiscoveryRule(this.site, this.applications);
     this.backups = new Backups(this);
-    this.ledger = new Ledger(this, promises);
+    this.ledger = new Ledger(this.site, promises, (promise, via) => {
+      const prepare = promises.find((each) => each === promise)?.prepare ?? assert.fail();
+      return prepare(this, via);
+    });
   }
 
   /** Returns the hooks that configure the agents. */
@@ -151,8 +185,7 @@ export class OperatedCluster {
       async () => !(await inspectSwarm(site)).RootRotationInProgress,
     );
     await site.waitFor("all nodes drop the previous CA", () => site.running.every(trustsOneCa));
-    const decision = refuseCertificate(site, expiringCertificate, "a CA rotation");
-    this.ledger.add(REVOKED_CERTIFICATE, decision);
+    this.#recorder.recordCertificate(this, expiringCertificate);
     this.expiringCertificate = undefined;
   }
 }

@@ -109,3 +109,8 @@ export class Operator {
     return { code, output };
   }
 }
+
+export interface OperatedSite {
+  readonly site: Site;
+  readonly operator: Operator;
+}

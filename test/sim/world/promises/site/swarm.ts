@@ -1,6 +1,6 @@
 import type { WorldAgent } from "../../interfaces.ts";
 import type { Via } from "../interfaces.ts";
-import type { OperatedCluster } from "./cluster.ts";
+import type { OperatedSite } from "./operator.ts";
 import type { Site } from "./site.ts";
 
 export type Role = "Worker" | "Manager";
@@ -23,7 +23,7 @@ export async function inspectSwarm(site: Site): Promise<Swarm> {
 
 /** Replaces one of the join tokens. */
 export async function replaceJoinToken(
-  { site, operator }: OperatedCluster,
+  { site, operator }: OperatedSite,
   role: Role,
   via?: Via,
 ): Promise<void> {
@@ -33,11 +33,7 @@ export async function replaceJoinToken(
   await operator.send({ cli, http: ["POST", path, Spec] }, via);
 }
 
-export async function removeNode(
-  { operator }: OperatedCluster,
-  id: string,
-  via?: Via,
-): Promise<void> {
+export async function removeNode({ operator }: OperatedSite, id: string, via?: Via): Promise<void> {
   const http = ["DELETE", `engine/nodes/${id}?force=true`] as const;
   await operator.send({ cli: `node rm --force ${id}`, http }, via);
 }

@@ -2,9 +2,8 @@ import assert from "node:assert/strict";
 import { generateUuid } from "../../../../../src/server/index.ts";
 import { defineCases } from "../../cases.ts";
 import type { WorldAgent } from "../../interfaces.ts";
-import { REVOKED_TOKEN, refuseToken } from "../decisions/revocations.ts";
 import type { Via } from "../interfaces.ts";
-import type { OperatedCluster } from "./cluster.ts";
+import type { OperatedSite } from "./operator.ts";
 import { type Site, TOKEN_TTL_MS } from "./site.ts";
 
 const countRenewal = defineCases("year/renewed node tokens", ["join-token-rotations"]);
@@ -32,7 +31,8 @@ export class Tokens {
   readonly ofAgents = new Map<WorldAgent, Token>();
   /** The secrets that have been deleted or have expired. */
   readonly retired = new Set<string>();
-  readonly #cluster: OperatedCluster;
+  readonly #cluster: OperatedSite;
+  readonly #onRetired: (token: Token) => void;
   readonly #site: Site;
   /** The tokens that are in use, and must exist again after a restore. */
   readonly #valid = new Set<Token>();
@@ -40,11 +40,12 @@ export class Tokens {
   /** The token that each node of a swarm was last seen with. */
   readonly #ofNodes = new Map<WorldAgent, string>();
 
-  constructor(cluster: OperatedCluster) {
+  constructor(cluster: OperatedSite, onRetired: (token: Token) => void) {
     const { site } = cluster;
     const { agents, plan, managementToken } = site.world;
     this.#site = site;
     this.#cluster = cluster;
+    this.#onRetired = onRetired;
     this.management = { secret: managementToken, purpose: MANAGEMENT, rules: "" };
     this.#valid.add(this.management);
     this.dns = this.choose("dns", DNS_RULES);
@@ -119,7 +120,7 @@ export class Tokens {
     this.#valid.delete(token);
     this.retired.add(token.secret);
     await this.#site.world.scheduler.sleep(TOKEN_TTL_MS);
-    this.#cluster.ledger.add(REVOKED_TOKEN, refuseToken(this.#cluster, token));
+    this.#onRetired(token);
   }
 
   /** Returns the accessor ID of a token, or `undefined` if the leader refuses its secret. */

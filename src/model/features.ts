@@ -64,6 +64,7 @@ const FEATURES = {
       "catalog.maintenance/isFromBackup": "keep",
       "catalog.deregister/keepsMaintenance": "omit",
       "catalog.deregister/requestedAt": "omit",
+      "catalog.deregister/nodeId": "omit",
     },
     rpcFields: {
       "Catalog.Deregister/keepsMaintenance": "keep",

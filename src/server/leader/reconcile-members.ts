@@ -287,7 +287,7 @@ export class MemberReconciler {
     // The agent may have synced before the deregistration, and then considers itself in sync.
     if (this.#deregistered.delete(member.name)) this.#returned.push(member.name);
     if (!member.server && this.#hasServerService(member.name))
-      await this.#removeFromCatalog(member.name, "consul");
+      await this.#removeFromCatalog(member.name, { serviceId: "consul" });
     const isOutsideRaft = member.server && wanted.service === undefined;
     this.#awaitsPeer ||= isOutsideRaft;
     if (this.#isRegistered(wanted)) {
@@ -334,7 +334,8 @@ export class MemberReconciler {
       before: before.id,
     });
     this.#returned.push(member.name);
-    await this.#removeFromCatalog(before.node);
+    // The new agent may register at the same moment, and must not lose its checks.
+    await this.#removeFromCatalog(before.node, { nodeId: before.id });
   }
 
   /** Returns the failed members that are not yet critical, and that this leader cannot reach. */
@@ -436,9 +437,15 @@ export class MemberReconciler {
   }
 
   /** Removes a node, or only one of its services. */
-  async #removeFromCatalog(node: string, serviceId = ""): Promise<void> {
+  async #removeFromCatalog(
+    node: string,
+    {
+      serviceId = "",
+      ...condition
+    }: { readonly serviceId?: string; readonly nodeId?: string } = {},
+  ): Promise<void> {
     const departure = serviceId === "" && ({ cause: "node-left" } as const);
-    const target = { node, serviceId, checkId: "", ...departure };
+    const target = { node, serviceId, checkId: "", ...departure, ...condition };
     unwrapWriteOutcome(await propose(this.#context, "catalog.deregister", target, SAFE_TO_REPEAT));
   }
 

@@ -55,6 +55,8 @@ interface DeregisterBody extends CatalogTarget {
   readonly keepsMaintenance?: boolean | undefined;
   /** When the end of a maintenance was requested, in Unix milliseconds by the leader's clock. */
   readonly requestedAt?: number | undefined;
+  /** If set, nothing is deleted unless the node still has this ID. */
+  readonly nodeId?: string | undefined;
 }
 
 const named = { node: stringSchema, serviceId: stringSchema, checkId: stringSchema };
@@ -78,6 +80,7 @@ export const CATALOG_COMMANDS = {
       cause: optional(removalCauseSchema),
       keepsMaintenance: optional(booleanSchema),
       requestedAt: optional(integerSchema),
+      nodeId: optional(stringSchema),
     }),
     apply: wrapVoidCommand(applyDeregister),
   }),
@@ -252,7 +255,8 @@ export function applyDeregisterWithTombstone(
  * error. An instance or a maintenance check takes its maintenance with it, but a node does not.
  */
 function applyDeregister(tx: WriteTx, body: DeregisterBody): void {
-  const { node, serviceId, checkId, cause, keepsMaintenance, requestedAt } = body;
+  const { node, serviceId, checkId, cause, keepsMaintenance, requestedAt, nodeId } = body;
+  if (nodeId !== undefined && findNode(tx.tables, node)?.id !== nodeId) return;
   const maintained = serviceId || parseMaintenanceCheckId(checkId);
   const endsMaintenance = maintained !== undefined && keepsMaintenance !== true;
   if (endsMaintenance && !endMaintenance(tx, { node, serviceId: maintained }, requestedAt)) return;

@@ -381,3 +381,15 @@ describe("lookups", () => {
     assert.deepEqual(bench.store.coordinates.node("n1"), { index: 3, value: [] });
   });
 });
+
+describe("the removal of a replaced node", () => {
+  it("spares the node if its successor has registered first", () => {
+    const bench = new StoreHarness();
+    const remove = (nodeId: string) => {
+      bench.run("catalog.deregister", { node: "n1", serviceId: "", checkId: "", nodeId });
+      return bench.store.catalog.node("n1").value?.id;
+    };
+    bench.node("n1", { id: B });
+    assert.deepEqual([remove(A), remove(B)], [B, undefined]);
+  });
+});

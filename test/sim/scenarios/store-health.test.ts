@@ -509,8 +509,11 @@ describe("each kind of request [slow]", () => {
         await setAgentToken(server, "dns", String(select(token, "SecretID")));
         world.scheduler.skippedMs += 86_400_000;
         await keepRequesting(world, () => server.dns(name, "A"));
-        const { Problems } = await expectStatus(world, server, 0, `api-degraded ${server.name}`);
-        assert.match(Problems[0]?.Message ?? "", /ACL not found/);
+        const expected = [`api-degraded ${server.name}`, "token-expired"];
+        const { Problems } = await expectStatus(world, server, 0, ...expected);
+        const [cause, effect] = Problems.map(({ Message }) => Message);
+        assert.match(cause ?? "", /it is the dns token of s1/);
+        assert.match(effect ?? "", /ACL not found/);
       }));
 
   it("raises no alarm for callers' mistakes, or for names that a site hides from DNS", () =>

@@ -188,7 +188,7 @@ export const STALE_READ_AGE: Commitment = {
   methods: [],
   endedBy: ["restored data"],
   vias: ["http"],
-  async prepare({ site }) {
+  async prepare({ site, backups }) {
     const { scheduler } = site.world;
     const path = `kv/ages/${site.nextSerial()}`;
     /** When each value was acknowledged. The first is 1, and a missing key counts as 0. */
@@ -209,7 +209,12 @@ export const STALE_READ_AGE: Commitment = {
         const value = Number(result.text);
         seen.set(run, Math.max(value, seen.get(run) ?? 0));
         if (value < earlier) return broken(`${agent.name} answers ${value} after ${earlier}`);
-        const ageMs = askedMs - (writtenMs[value] ?? askedMs);
+        // The key was also missing between a restore and its undo.
+        const replacedMs = Math.max(
+          writtenMs[value] ?? askedMs,
+          value === 0 ? backups.lastRestoreMs : 0,
+        );
+        const ageMs = askedMs - replacedMs;
         const statedMs = Number(result.headers["x-consul-lastcontact"]);
         if (ageMs <= statedMs + AGE_TOLERANCE_MS) return undefined;
         return broken(`${agent.name} states ${statedMs} ms for an age of ${Math.floor(ageMs)} ms`);

@@ -132,6 +132,7 @@ async function restore(
     site.fail(BACKUP_RESTORES.name, `the restore fails, or names no undo: ${result.output}`);
   backups.contents = backup;
   backups.restores++;
+  backups.lastRestoreMs = site.world.scheduler.now;
   cluster.syncedRuns.clear();
   await ledger.confirmOne(OPERATOR_ADMITTED);
   await tokens.createMissing();

@@ -37,6 +37,7 @@ export class Backups {
   undo: Undo | undefined;
   /** Rises with each restore. */
   restores = 0;
+  lastRestoreMs = 0;
   /** A token that only this cluster has, and the management token of the staging cluster. */
   readonly witnesses: Readonly<Record<"own" | "staging", string>>;
   readonly #cluster: OperatedSite & { readonly ledger: Ledger };

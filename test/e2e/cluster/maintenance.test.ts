@@ -68,7 +68,7 @@ describe("maintenance from another agent", { timeout: 600_000 }, () => {
   it("starts and ends while the agent is down, and survives its restart", async () => {
     await client.stopAgent("SIGKILL");
     await server.run("kvorum maint -enable -node=node-2 -reason=kernel");
-    assert.match(await show("maint -node=node-2"), /\(whole node\) +kernel \(its agent has not/);
+    assert.match(await show("maint -node=node-2"), /\(whole node\) +kernel \(In effect.* has not/);
     await waitFor("status", /node-2: Planned maintenance.*\n +kernel\n/);
     await client.startAgent();
     await waitFor("maint -node=node-2", /\(whole node\) +kernel\n$/);

@@ -27,7 +27,7 @@ export const READER_RULES = 'key_prefix "shop/" { policy = "read" }';
 /** Docker's message for a wrong secret, which shows that the request has reached the leader. */
 const JOIN_REFUSAL = "A valid join token is necessary";
 
-export const REVOKED_TOKEN: Commitment = {
+const REVOKED_TOKEN: Commitment = {
   name: "a deleted token stays revoked",
   methods: ["Acl.Write", "Acl.Delete"],
   endedBy: REPLACED_ACLS,

@@ -57,6 +57,7 @@ const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
   [/check\/update/, { Status: "critical" }],
   [/coordinate/, COORDINATE],
   [/acl\/explain/, { Access: "read", Resource: "key", Policy: "global-management" }],
+  [/acl\/apply/, [{ Kind: "policy", Object: { Name: "web" } }]],
   [/acl\/update/, { ID: randomUUID() }],
   [/service\/register|policy|role|auth-method/, { Name: "web" }],
 ];

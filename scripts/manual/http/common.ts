@@ -21,8 +21,7 @@ const QUERY_BACKEND = "blocking-query";
 export const HEADERS = {
   "X-Consul-Index": "The index of the result. Pass it as `index` to wait for a change",
   "X-Consul-KnownLeader": "`true` if the responding server has a leader",
-  "X-Consul-LastContact":
-    "The age of that server's data in milliseconds, or 0 on the leader",
+  "X-Consul-LastContact": "The age of that server's data in milliseconds, or 0 on the leader",
   "X-Consul-Effective-Consistency":
     "The mode of a catalog or health read: `leader`, `consistent` or `stale`",
   "X-Consul-Query-Backend": `Always \`${QUERY_BACKEND}\``,

@@ -91,7 +91,7 @@ export class HandoverMonitor {
     send(from, { kind: "probe-ok", term: core.term, round, delayMs });
   }
 
-  /** Makes no handover until the result is disposed of, and then measures anew. */
+  /** Suspends handovers until the result is disposed of, then restarts the measurement. */
   defer(): Disposable {
     this.#deferrals++;
     return {

@@ -22,7 +22,7 @@ export async function settleRestore(
   const { state, restoreAttempts } = context;
   const report = await restoreAttempts.settle(id);
   if (report !== undefined) return report;
-  // This entry is applied after any commit of the restore that the log already has.
+  // Once this abort is applied, the restore has either committed earlier in the log or never will.
   await propose(context, "restore", { step: "abort", id }, SAFE_TO_REPEAT);
   const epoch = deriveEpochId(id);
   if (epoch !== state.epoch && !state.earlierEpochs.includes(epoch)) return undefined;

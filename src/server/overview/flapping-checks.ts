@@ -34,10 +34,10 @@ export class FlappingCheckTracker {
 
   record(event: Extract<JournalPayload, { readonly kind: "check" }>): void {
     const { node, check: checkId, status, before, output } = event;
-    // Members and maintenance have problems of their own.
+    // Status reports a failed member or a maintenance as a separate problem.
     if (checkId === SERF_CHECK_ID || isMaintenanceCheck(checkId)) return;
     const key = JSON.stringify([node, checkId]);
-    // A check that is registered anew starts as critical, as in each deployment.
+    // A check that is registered again starts as critical, as in each deployment.
     if (before === "") return void this.#changes.delete(key);
     const now = this.#clock.now();
     const known = this.#changes.peek(key);

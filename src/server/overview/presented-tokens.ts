@@ -25,9 +25,9 @@ import type { StateStore } from "../state/index.ts";
 const INDEX_INTERVAL_MS = 10_000;
 /** A valid token stays in use for this long after a request. It outlasts a blocking query. */
 const VALID_USE_MS = 11 * 60_000;
-/** The same for an expired token, whose callers keep retrying. */
+/** An expired token counts as in use for this long after a request. Its callers keep retrying. */
 const EXPIRED_USE_MS = 2 * 60_000;
-/** The same for the expired token of an agent, which keeps repeating its refused report. */
+/** An agent's expired token counts as in use for this long after a refused report. */
 const REFUSED_REPORT_MS = 3 * WARNING_REPORT_INTERVAL_MS;
 /** An application may learn of its token's expiry from an error, and then get a new one. */
 const RENEWAL_MS = 20_000;

@@ -108,7 +108,7 @@ describe("a probing leader", () => {
       assert.equal(leader.probe(), successor);
     });
 
-  it("stays while it runs a restore, and then measures anew", () => {
+  it("stays while it runs a restore, and then restarts its measurement", () => {
     const leader = new MonitoredLeader([300]);
     const restore = leader.monitor.defer();
     assert.equal(leader.probe(), undefined);

@@ -73,7 +73,7 @@ describe("compared settings", () => {
     assert.deepEqual(undecided.sort(), excused.sort());
   });
 
-  it("depend only on settings that are compared themselves", () => {
+  it("are conditional only on other compared settings", () => {
     const keys = COMPARED.map(({ key }) => key);
     for (const { key, comparedWith = key } of COMPARED) assert.ok(keys.includes(comparedWith), key);
   });

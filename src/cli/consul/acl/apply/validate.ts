@@ -1,4 +1,4 @@
-// Finds what is wrong with the files as a whole, and adds what the servers say about each change.
+// Validates the references between ACL files, and reports the servers' errors by file.
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { escapeToSingleLine } from "../../../escape.ts";
 import { rejectRuleMistakes } from "../policy.ts";

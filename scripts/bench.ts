@@ -1,5 +1,6 @@
 // Usage: npm run bench [-- --peer PATH] [--etcd PATH] [--only SECTION,…] [--rounds N] [--seconds S]
-// [--runs N] [--keys N] [--nodes N] [--warm-up S] [--program PATH] [--json FILE] [--page | --quick]
+// [--runs N] [--keys N] [--nodes N] [--agents N] [--warm-up S] [--program PATH] [--json FILE]
+// [--page | --quick]
 //
 // Prints the median results after each section and again at the end. With --peer (a
 // Consul-compatible executable), both programs run in alternating rounds and the ratio Kvorum/peer
@@ -22,9 +23,23 @@ import { type BenchResult, BenchResults, printTable, SECTION_PEERS } from "./ben
 import { combineRuns, describeRuns, renderTable } from "./bench/runs.ts";
 import { SECTIONS } from "./bench/sections.ts";
 
-const FULL_SIZES = { rounds: 5, seconds: 2, keys: 1_000_000, nodes: 2_384, warmUpSeconds: 300 };
+const FULL_SIZES = {
+  rounds: 5,
+  seconds: 2,
+  keys: 1_000_000,
+  nodes: 2_384,
+  agents: 5_000,
+  warmUpSeconds: 300,
+};
 const PAGE_SIZES = { ...FULL_SIZES, rounds: 3, seconds: 1 };
-const QUICK_SIZES = { rounds: 1, seconds: 0.1, keys: 1_000, nodes: 30, warmUpSeconds: 1 };
+const QUICK_SIZES = {
+  rounds: 1,
+  seconds: 0.1,
+  keys: 1_000,
+  nodes: 30,
+  agents: 20,
+  warmUpSeconds: 1,
+};
 
 const { values: options } = parseArgs({
   options: {
@@ -37,6 +52,7 @@ const { values: options } = parseArgs({
     seconds: { type: "string" },
     keys: { type: "string" },
     nodes: { type: "string" },
+    agents: { type: "string" },
     "warm-up": { type: "string" },
     json: { type: "string" },
     page: { type: "boolean", default: false },
@@ -65,6 +81,8 @@ const seconds = Number(options.seconds ?? sizes.seconds);
 const warmUpSeconds = Number(options["warm-up"] ?? sizes.warmUpSeconds);
 if (!Number.isInteger(warmUpSeconds) || warmUpSeconds < 1)
   throw new Error("--warm-up takes a positive number of whole seconds");
+const agents = Number(options.agents ?? sizes.agents);
+if (!Number.isInteger(agents) || agents < 1) throw new Error("--agents takes a positive integer");
 const etcd = resolveProgram(options.etcd, "/usr/bin/etcd");
 const manyKeys = Number(options.keys ?? sizes.keys);
 const page = options.page
@@ -126,6 +144,7 @@ async function runSection(name: string): Promise<readonly BenchResult[]> {
     seconds,
     manyKeys,
     nodes: Number(options.nodes ?? sizes.nodes),
+    agents,
     warmUpSeconds,
   });
   console.error(`${name} took ${Math.round((performance.now() - startedAt) / 1000)} s`);

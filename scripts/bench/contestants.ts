@@ -36,6 +36,8 @@ export interface BenchContext {
   readonly manyKeys: number;
   /** Node count for the scheduling benchmarks. Lower it for a quick run. */
   readonly nodes: number;
+  /** Number of simulated client agents in the fleet. */
+  readonly agents: number;
   /** How long the ordinary day runs before it is measured. */
   readonly warmUpSeconds: number;
 }

@@ -5,6 +5,7 @@ import { benchCutover } from "./cutover.ts";
 import { benchDay } from "./day/index.ts";
 import { benchDeployed, benchGossipKey, benchHeavy, benchMixed } from "./deployed/index.ts";
 import { benchDns } from "./dns.ts";
+import { benchFleet } from "./fleet/index.ts";
 import { benchIngress } from "./ingress.ts";
 import { benchKeys } from "./keys.ts";
 import { benchLookups } from "./lookups.ts";
@@ -37,6 +38,7 @@ export const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<
   cutover: benchCutover,
   dns: benchDns,
   lookups: benchLookups,
+  fleet: benchFleet,
   scheduling: benchScheduling,
   ingress: benchIngress,
 };

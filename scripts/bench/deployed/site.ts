@@ -16,7 +16,7 @@ import {
   type Workload,
 } from "./workloads.ts";
 
-const MANAGEMENT_TOKEN = "00000000-0000-4000-8000-00000000aaaa";
+export const MANAGEMENT_TOKEN = "00000000-0000-4000-8000-00000000aaaa";
 const RULES = `key_prefix "app/" { policy = "write" }
 service "app" { policy = "write" }
 service_prefix "" { policy = "read" }
@@ -28,6 +28,28 @@ const START_TIMEOUT_MS = 120_000;
 
 /** How the agents authenticate each other on the RPC port. */
 type PeerProof = "certificates" | "gossip-key";
+
+/** Returns the settings with which an agent joins `servers`, apart from those for ACLs. */
+export function buildSecuredConfig(
+  certificates: Certificates,
+  role: "server" | "client",
+  servers: readonly string[],
+  proof: PeerProof,
+): Readonly<Record<string, unknown>> {
+  const { cert, key } = getKeyPair(certificates, role);
+  return {
+    retry_join: servers,
+    retry_interval: "1s",
+    encrypt: Buffer.alloc(32, "k").toString("base64"),
+    ca_file: certificates.ca,
+    cert_file: cert,
+    key_file: key,
+    verify_incoming_rpc: proof === "certificates",
+    verify_outgoing: proof === "certificates",
+    verify_server_hostname: proof === "certificates",
+    primary_datacenter: "dc1",
+  };
+}
 
 /** Three servers and a client agent, with TLS, gossip encryption and default-deny ACLs. */
 export class Site implements Target {
@@ -42,7 +64,6 @@ export class Site implements Target {
   ) {
     const addresses = [1, 2, 3].map((host) => `${loopback}.${host}`);
     const create = (address: string, role: "server" | "client"): ServerProcess => {
-      const { cert, key } = getKeyPair(certificates, role);
       const tokens = {
         master: MANAGEMENT_TOKEN,
         agent: MANAGEMENT_TOKEN,
@@ -52,16 +73,7 @@ export class Site implements Target {
         ...(role === "server"
           ? { bootstrap_expect: 3, ports: { https: HTTPS_PORT } }
           : { server: false }),
-        retry_join: addresses,
-        retry_interval: "1s",
-        encrypt: Buffer.alloc(32, "k").toString("base64"),
-        ca_file: certificates.ca,
-        cert_file: cert,
-        key_file: key,
-        verify_incoming_rpc: proof === "certificates",
-        verify_outgoing: proof === "certificates",
-        verify_server_hostname: proof === "certificates",
-        primary_datacenter: "dc1",
+        ...buildSecuredConfig(certificates, role, addresses, proof),
         acl: { enabled: true, default_policy: "deny", tokens },
       };
       const directory = join(certificates.directory, address);

@@ -9,6 +9,7 @@ import { createGossipMetrics } from "../../../src/cluster/gossip/metrics.ts";
 import { GossipRateLimitedLog } from "../../../src/cluster/gossip/rate-limited-log.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
+import { serveCommands } from "../crowd-process.ts";
 import { SimulatedAgent } from "./agent.ts";
 import { CrowdPool } from "./pool.ts";
 
@@ -28,7 +29,6 @@ export interface CrowdResponse {
   /** Number of tasks running on the remaining agents. */
   readonly running: number;
   readonly processorMs: number;
-  readonly failed?: string;
 }
 
 /** Number of agents that join concurrently. */
@@ -113,24 +113,10 @@ async function kill(count: number): Promise<void> {
   await Promise.all(gone.flatMap(([name, agent]) => [pool?.kill(name), agent.kill()]));
 }
 
-async function handleCommand(command: CrowdCommand): Promise<void> {
+serveCommands(async (command: CrowdCommand): Promise<CrowdResponse> => {
   if (command.kind === "join") await join(command);
   if (command.kind === "kill") await kill(command.agents);
-}
-
-process.on("message", (command: CrowdCommand) => {
-  const response = (failed?: string): void => {
-    const { user, system } = process.cpuUsage();
-    const running = [...agents.values()].reduce((sum, agent) => sum + agent.running, 0);
-    process.send?.({
-      running,
-      processorMs: (user + system) / 1000,
-      ...(failed === undefined ? {} : { failed }),
-    } satisfies CrowdResponse);
-  };
-  handleCommand(command).then(
-    () => response(),
-    (error: unknown) => response(error instanceof Error ? error.stack : String(error)),
-  );
+  const { user, system } = process.cpuUsage();
+  const running = [...agents.values()].reduce((sum, agent) => sum + agent.running, 0);
+  return { running, processorMs: (user + system) / 1000 };
 });
-process.on("disconnect", () => process.exit(0));

@@ -1,13 +1,12 @@
-import { type ChildProcess, fork } from "node:child_process";
-import { appendFileSync, closeSync, mkdtempSync, openSync } from "node:fs";
+import { appendFileSync, mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { getErrorMessage } from "../../../src/lib/util/errors.ts";
 import { Cluster } from "../../../test/support/cluster.ts";
 import { removeDirectory } from "../../../test/support/processes.ts";
 import type { ServerProcess } from "../../../test/support/server-process.ts";
 import { until } from "../../../test/support/until.ts";
+import { CrowdProcess } from "../crowd-process.ts";
 import type { CrowdCommand, CrowdResponse } from "./main.ts";
 
 /** Timeout for steps of unpredictable duration. */
@@ -48,7 +47,7 @@ export interface MeasuredCost {
  */
 export class SwarmRun implements AsyncDisposable {
   readonly #cluster: Cluster;
-  readonly #crowd: ChildProcess;
+  readonly #crowd: CrowdProcess<CrowdCommand, CrowdResponse>;
   readonly #directory: string;
   #leader: ServerProcess | undefined;
 
@@ -58,17 +57,7 @@ export class SwarmRun implements AsyncDisposable {
     process.once("exit", () => {
       for (const { dataDirectory: dataFolder } of cluster.servers) removeDirectory(dataFolder);
     });
-    const output = openSync(join(directory, "agents.log"), "a");
-    const execArgv = [
-      "--max-old-space-size=8192",
-      "--min-semi-space-size=128",
-      "--max-semi-space-size=128",
-    ];
-    this.#crowd = fork(fileURLToPath(new URL("./start.mjs", import.meta.url)), [], {
-      execArgv,
-      stdio: ["ignore", output, output, "ipc"],
-    });
-    closeSync(output);
+    this.#crowd = new CrowdProcess("simulated-agents", join(directory, "agents.log"));
   }
 
   static async start({
@@ -205,13 +194,7 @@ export class SwarmRun implements AsyncDisposable {
   }
 
   command(command: CrowdCommand): Promise<CrowdResponse> {
-    return new Promise((resolve, reject) => {
-      this.#crowd.once("message", (response: CrowdResponse) => {
-        if (response.failed === undefined) resolve(response);
-        else reject(new Error(`The agents failed: ${response.failed}`));
-      });
-      this.#crowd.send(command);
-    });
+    return this.#crowd.send(command);
   }
 
   async eventually(what: string, condition: () => Promise<boolean>): Promise<void> {
@@ -272,7 +255,7 @@ export class SwarmRun implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#crowd.kill("SIGKILL");
+    this.#crowd[Symbol.dispose]();
     await this.#cluster[Symbol.asyncDispose]();
   }
 

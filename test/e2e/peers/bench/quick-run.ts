@@ -39,6 +39,7 @@ export const WITH_CLIENT_AGENTS = [
   "availability",
   "cutover",
   "watch-storm",
+  "fleet",
 ];
 
 function isMissing(program: string): boolean {

@@ -163,7 +163,7 @@ export class FleetAgent {
 }
 
 async function connect(
-  { number, host, servers, security, platform }: FleetAgentOptions,
+  { number, fleetSize, host, servers, security, platform }: FleetAgentOptions,
   id: NodeId,
   readFloors: ReadFloors,
 ): Promise<RemoteBackend> {
@@ -177,6 +177,7 @@ async function connect(
     pools: { lan: { bind: `${host}:8301` }, wan: undefined },
     security,
   });
+  rpc.spreadRedials(() => fleetSize);
   const list = new ServerList(platform);
   list.update(servers);
   const remote = new RemoteBackend({

@@ -37,6 +37,14 @@ export class AddressBook {
     ].filter((address) => address !== undefined);
   }
 
+  /** Reports whether any server has an address on the same host as `remote`, an `ip:port`. */
+  hasServerAt(remote: string): boolean {
+    const host = remote.slice(0, remote.lastIndexOf(":") + 1);
+    for (const entry of this.#known.values())
+      if (Object.values(entry).some((address) => address.startsWith(host))) return true;
+    return false;
+  }
+
   announced(id: NodeId): string | undefined {
     return this.#known.get(id)?.announced;
   }

@@ -30,6 +30,11 @@ export interface RpcConnectionOwner<L> {
   /** The current TLS settings. */
   readonly security: RpcTlsConfig;
   readonly admission: RpcAdmission | undefined;
+  /**
+   * Calls `start`, now or later, when it is the turn of an incoming TLS handshake. The link disposes
+   * of the result when the handshake has ended.
+   */
+  paceHandshake(remote: string, start: () => void): Disposable | undefined;
   /** Called when TLS negotiation fails. The connection is being closed. */
   insecure(remote: string, reason: string): void;
   /**

@@ -40,6 +40,10 @@ function getRemoteHost({ remote }: RpcConnection): string {
 /** Tracks the open incoming and outgoing connections and enforces the connection limits. */
 export class RpcConnectionTable {
   readonly #links = new Set<RpcConnection>();
+  /** The connections that have completed their handshake. */
+  readonly #opened = { tls: new Set<RpcConnection>(), plain: new Set<RpcConnection>() };
+  /** Those of them on which this agent can call. A server has thousands of others. */
+  readonly #toServers = new Set<RpcConnection>();
   readonly #hosts: HostConnectionLimiter;
   readonly #metrics: RpcMetrics;
 
@@ -56,12 +60,11 @@ export class RpcConnectionTable {
 
   /** Returns a usable connection to this address, if any. */
   find(address: string, purpose: ConnectionPurpose): RpcConnection | undefined {
-    for (const link of this.#links)
+    for (const link of this.#toServers)
       if (
         link.usable &&
-        link.hello !== undefined &&
         link.purpose === purpose &&
-        (link.hello.address === address || link.dialed?.address === address)
+        (link.hello?.address === address || link.dialed?.address === address)
       )
         return link;
     return undefined;
@@ -82,10 +85,18 @@ export class RpcConnectionTable {
     return this.#links.size > limits.MAX_RPC_CONNECTIONS ? "all" : undefined;
   }
 
+  /** Records that a connection has completed its handshake. */
+  opened(link: RpcConnection): void {
+    this.#opened[link.peer === undefined ? "plain" : "tls"].add(link);
+    if (link.hello?.purpose !== "client") this.#toServers.add(link);
+    this.#updateGauges();
+  }
+
   closed(link: RpcConnection): void {
-    this.#links.delete(link);
+    for (const links of [this.#links, this.#toServers, this.#opened.tls, this.#opened.plain])
+      links.delete(link);
     this.#hosts.closed(link);
-    this.updateGauges();
+    this.#updateGauges();
   }
 
   /** Changes the per-host limit. Existing connections stay open. */
@@ -93,12 +104,9 @@ export class RpcConnectionTable {
     this.#hosts.change(maxPerHost);
   }
 
-  /** Updates the connection gauges. Called after a handshake or a close. */
-  updateGauges(): void {
-    const open = [...this.#links].filter(({ hello }) => hello !== undefined);
-    const tls = open.filter(({ peer }) => peer !== undefined).length;
-    this.#metrics.tlsLinks.set(tls);
-    this.#metrics.plainLinks.set(open.length - tls);
+  #updateGauges(): void {
+    this.#metrics.tlsLinks.set(this.#opened.tls.size);
+    this.#metrics.plainLinks.set(this.#opened.plain.size);
   }
 
   fail(error: Error): void {

@@ -91,6 +91,9 @@ export class RpcConnection {
   #receivedData = false;
   #securing = false;
   #usesKey = false;
+  /** The start of the peer's TLS handshake, while that waits for its turn. */
+  #waitingTlsBytes: Buffer | undefined;
+  #handshakeTurn: Disposable | undefined;
   #peer: TlsPeer | undefined;
   #restriction: string | undefined;
   #lastReceivedAt: number;
@@ -200,7 +203,7 @@ export class RpcConnection {
 
   /** Whether new calls may use this connection. */
   get usable(): boolean {
-    return !this.#closed && !this.#retirement.begun;
+    return !this.#closed && this.#reason === undefined && !this.#retirement.begun;
   }
 
   /**
@@ -336,6 +339,28 @@ export class RpcConnection {
     return keyId;
   }
 
+  /** Keeps reading until it is the handshake's turn, so that a peer that gives up costs nothing. */
+  #queueTls(bytes: Buffer): void {
+    const earlier = this.#waitingTlsBytes;
+    const first = Buffer.concat(earlier === undefined ? [bytes] : [earlier, bytes]);
+    this.#waitingTlsBytes = first;
+    if (earlier === undefined)
+      this.#handshakeTurn = this.#host.paceHandshake(this.remote, () => this.#startQueuedTls());
+    else if (first.length > limits.MAX_WAITING_HANDSHAKE_BYTES)
+      throw new KvorumError("too-large", "Cannot read handshake: the first message is too large");
+  }
+
+  #startQueuedTls(): void {
+    const first = this.#waitingTlsBytes;
+    this.#waitingTlsBytes = undefined;
+    if (first === undefined || this.#reason !== undefined) return;
+    try {
+      this.#acceptTls(first);
+    } catch (error) {
+      this.#failOnInput(error);
+    }
+  }
+
   /** Answers a peer's TLS handshake, which `first` begins. */
   #acceptTls(first: Buffer): void {
     const { security, admission } = this.#host;
@@ -361,9 +386,15 @@ export class RpcConnection {
       onSecure: (peer) => {
         this.#securing = false;
         this.#peer = peer;
+        this.#endHandshakeTurn();
         onSecure(peer);
       },
     });
+  }
+
+  #endHandshakeTurn(): void {
+    this.#handshakeTurn?.[Symbol.dispose]();
+    this.#handshakeTurn = undefined;
   }
 
   /** Sends the rejection reason to the peer and closes the connection. */
@@ -378,8 +409,9 @@ export class RpcConnection {
     if (this.#reason !== undefined) return;
     this.#lastReceivedAt = this.#host.clock.now();
     try {
-      if (!this.#receivedData && this.#peer === undefined && bytes[0] === TLS_HANDSHAKE) {
-        this.#acceptTls(bytes);
+      const isFirst = !this.#receivedData && this.#peer === undefined;
+      if (isFirst && (bytes[0] === TLS_HANDSHAKE || this.#waitingTlsBytes !== undefined)) {
+        this.#queueTls(bytes);
         return;
       }
       if (!this.#receivedData) rejectConsulProtocol(bytes);
@@ -392,11 +424,15 @@ export class RpcConnection {
         this.#host.unreadable(this.remote, TLS_REQUIRED_MESSAGE);
       }
     } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      this.#host.metrics.requestError.add(1);
-      this.#host.unreadable(this.remote, error.message);
-      this.fail(error);
+      this.#failOnInput(error);
     }
+  }
+
+  #failOnInput(error: unknown): void {
+    if (!(error instanceof KvorumError)) throw error;
+    this.#host.metrics.requestError.add(1);
+    this.#host.unreadable(this.remote, error.message);
+    this.fail(error);
   }
 
   #isUnwantedPlaintext(): boolean {
@@ -506,6 +542,7 @@ export class RpcConnection {
     if (this.#closed) return;
     this.#closed = true;
     this.#outbox.close();
+    this.#endHandshakeTurn();
     if (this.#watch !== undefined) this.#host.deadlines.cancel(this.#watch);
     const reason = new ConnectionLostError(this.#reason ?? error);
     this.#calls.close(reason);

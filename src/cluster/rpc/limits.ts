@@ -3,6 +3,17 @@ export const MAX_HELLO_BYTES = 4 * 1024;
 /** Handshake timeout. Comparable to Consul's. */
 export const HELLO_TIMEOUT_MS = 5_000;
 /**
+ * Maximum TLS handshakes of agents in progress. Their second messages may all arrive in one tick.
+ * With a round trip of 40 ms, it still allows more handshakes than a core can compute.
+ */
+export const MAX_CONCURRENT_HANDSHAKES = 32;
+/** A handshake counts toward that limit for this long, so that silent peers cannot block others. */
+export const HANDSHAKE_SLOT_MS = 250;
+/** How long handshakes may pause while new connections keep arriving. */
+export const MAX_HANDSHAKE_PAUSE_MS = 10;
+/** Maximum size of what a peer sends while its handshake waits. One TLS record is smaller. */
+export const MAX_WAITING_HANDSHAKE_BYTES = 32 * 1024;
+/**
  * Dial timeout. Consul uses 10 s, but for Raft a server that does not respond within 2 s is
  * effectively down.
  */
@@ -65,6 +76,13 @@ export const MAX_PAGE_BACKLOG_BYTES = 256 * 1024;
  */
 export const MIN_DIAL_BACKOFF_MS = 25;
 export const MAX_DIAL_BACKOFF_MS = 1_000;
+/**
+ * After a failed dial, a client waits for a random time of up to this much for each member of its
+ * pool. A returning server therefore gets about 1,000 dials a second from a fleet of any size.
+ */
+export const REDIAL_SPREAD_PER_MEMBER_MS = 2;
+/** A shorter spread is omitted, because callers pause for this long between their retries. */
+export const MIN_REDIAL_SPREAD_MS = 100;
 /** Idle time after which a connection is pinged. */
 export const IDLE_PING_INTERVAL_MS = 2_000;
 /** Idle time after which the peer is considered dead and the connection is closed. */

@@ -34,6 +34,7 @@ import type { RpcConnectionOwner } from "./connection-owner.ts";
 import { RpcConnectionTable } from "./connection-table.ts";
 import { DeadlineScheduler } from "./deadlines.ts";
 import { Dialer } from "./dialer.ts";
+import { HandshakePacer } from "./handshake-pacer.ts";
 import { type ConnectionPurpose, type HelloMessage, validatePeerHello } from "./hello.ts";
 import * as limits from "./limits.ts";
 import { PROTOCOL_ERROR_LOG_INTERVAL_MS, PROTOCOL_ERROR_LOG_MAX_HOSTS } from "./limits.ts";
@@ -79,6 +80,7 @@ export class RpcTransport implements AsyncDisposable {
   readonly #peers: PeerRegistry;
   readonly #links: RpcConnectionTable;
   readonly #dialer: Dialer;
+  readonly #handshakes: HandshakePacer;
   readonly #host: RpcConnectionOwner<RpcConnection>;
   #address = "";
   #isDraining = false;
@@ -105,6 +107,7 @@ export class RpcTransport implements AsyncDisposable {
     this.#metrics = createRpcMetrics(platform.metrics);
     this.#protocolErrors = new ProtocolErrorLog(platform.clock, this.#logger);
     this.#deadlines = new DeadlineScheduler(platform.clock);
+    this.#handshakes = new HandshakePacer(platform.clock, this.#deadlines);
     this.outdatedServers = new OutdatedServers(platform.clock, this.#logger);
     this.#links = new RpcConnectionTable(options.maxConnectionsPerHost ?? 0, this.#metrics);
     this.#dialer = new Dialer(options, (connection, to) => {
@@ -127,6 +130,7 @@ export class RpcTransport implements AsyncDisposable {
         return security();
       },
       admission: options.admission,
+      paceHandshake: (remote, start) => this.#paceHandshake(remote, start),
       insecure: (remote, reason) => this.#onTlsRejected(remote, reason),
       helloTimeoutMs: options.helloTimeoutMs || limits.HELLO_TIMEOUT_MS,
       clock: platform.clock,
@@ -419,6 +423,11 @@ export class RpcTransport implements AsyncDisposable {
     this.#links.setHostLimit(maxPerHost);
   }
 
+  /** Makes a client spread its dials of a failed server over a time that grows with its pool. */
+  spreadRedials(countMembers: () => number): void {
+    this.#dialer.countMembers = countMembers;
+  }
+
   /**
    * Applies new TLS settings and opens a replacement for each open connection. Each old connection
    * closes once its pending calls have completed.
@@ -475,14 +484,23 @@ export class RpcTransport implements AsyncDisposable {
 
   #accept(connection: Connection): ConnectionHandlers {
     const link = new RpcConnection(this.#host, connection, undefined);
+    this.#handshakes.recordAccept();
     const full = this.#links.accepted(link);
+    const isFull = full === "all" && !this.addressBook.hasServerAt(connection.remote);
     if (full === "host") {
       this.#protocolErrors.report(connection.remote, "rpc_max_conns_per_client exceeded");
       this.onRefusal?.(`${connection.remote} exceeds limits.rpc_max_conns_per_client`);
       link.fail(new KvorumError("unavailable", "Too many connections from this client"));
-    } else if (full === "all" || this.#scope.closed)
+    } else if (isFull || this.#scope.closed)
       link.fail(new KvorumError("unavailable", "Too many connections"));
     return link.handlers;
+  }
+
+  /** Starts the handshake of a server at once, so that Raft never waits behind client agents. */
+  #paceHandshake(remote: string, start: () => void): Disposable | undefined {
+    if (!this.addressBook.hasServerAt(remote)) return this.#handshakes.enqueue(start);
+    start();
+    return undefined;
   }
 
   #validatePeer(hello: HelloMessage, link: RpcConnection): string | undefined {
@@ -518,7 +536,7 @@ export class RpcTransport implements AsyncDisposable {
   }
 
   #opened(link: RpcConnection, hello: HelloMessage): void {
-    this.#links.updateGauges();
+    this.#links.opened(link);
     if (link.purpose !== "cluster") {
       this.#dialer.opened(link);
       return;

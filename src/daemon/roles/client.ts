@@ -79,6 +79,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     const pools = await openGossipPools({ ...options, id, admission, rpcAddress: undefined });
     assert(pools !== undefined, "a client has a gossip port");
     scope.use(pools.lan);
+    rpc.spreadRedials(() => pools.lan.members().length);
     stopping.checkpoint();
     const servers = new ServerList(platform);
     const { clock, jobs } = platform;

@@ -52,9 +52,13 @@ function cutRange<Row>(
 ): ReadResponse<readonly Row[]> {
   if (more !== undefined) {
     const lastKey = meta.penultimateKey;
-    const cut = (rows: readonly Row[]): readonly Row[] =>
-      lastKey === undefined ? rows : rows.filter((row) => getKey(row) <= lastKey);
-    return { value, more: mapPages(more, cut), meta };
+    // Other pages keep their identity, and with it their encodings.
+    const cut = (rows: readonly Row[]): readonly Row[] => {
+      const last = rows.at(-1);
+      if (lastKey === undefined || last === undefined || getKey(last) <= lastKey) return rows;
+      return rows.filter((row) => getKey(row) <= lastKey);
+    };
+    return { value: cut(value), more: mapPages(more, cut), meta };
   }
   const rows = range.limit === 0 ? value : value.slice(0, range.limit - 1);
   const last = rows.at(-1);

@@ -47,7 +47,13 @@ export function translateInstanceAddresses<T extends ServiceWithNode | InstanceW
   };
 }
 
-/** Returns a format that applies `translate` to each row if results from `datacenter` need it. */
+/** Encoded pages are shared by the identity of `writeRow`, so each format is translated once. */
+const translatedFormats = new WeakMap<object, unknown>();
+
+/**
+ * Returns a format that applies `translate` to each row if results from `datacenter` need it. A
+ * format must always come with the same `translate`.
+ */
 export function translateRowsIfRemote<Row>(
   context: RouteContext,
   datacenter: string,
@@ -55,6 +61,10 @@ export function translateRowsIfRemote<Row>(
   translate: (row: Row) => Row,
 ): ListFormat<Row> {
   if (!needsWanTranslation(context, datacenter)) return format;
-  const { writeRow, open = "[", close = "]" } = format;
-  return { open, close, writeRow: (row) => writeRow(translate(row)) };
+  const { writeRow, open = "[", close = "]", sharesPages = false } = format;
+  if (!translatedFormats.has(format)) {
+    const writeTranslated = (row: Row): string => writeRow(translate(row));
+    translatedFormats.set(format, { open, close, sharesPages, writeRow: writeTranslated });
+  }
+  return translatedFormats.get(format) as ListFormat<Row>;
 }

@@ -4,6 +4,7 @@ import { constants, crc32, deflateRaw } from "node:zlib";
 import { copyToUnpooledBuffer } from "../util/byte-collector.ts";
 import { CancelledError, KvorumError } from "../util/errors.ts";
 import { indentJson } from "../util/json.ts";
+import { isRecurring } from "../util/memoize.ts";
 import type { PageStream } from "../util/page-stream.ts";
 import { runPageStep } from "./event-loop/page-scheduler.ts";
 import type { Clock } from "./interfaces.ts";
@@ -29,8 +30,14 @@ export interface JsonListFormat<Row> {
   readonly sharesPages?: boolean;
 }
 
+/** The rows of a page as JSON, after `prefix`. It has no bytes if all rows are omitted. */
+interface EncodedPage {
+  readonly prefix: string;
+  readonly chunk: Buffer;
+}
+
 /** `null` marks a page that was encoded only once. See `memoizeRecurring` for the reason. */
-const sharedChunks = new WeakMap<object, WeakMap<object, Buffer | null>>();
+const sharedPages = new WeakMap<object, WeakMap<object, EncodedPage | null>>();
 /** The compressed form of each shared chunk, or `undefined` until a client asks for it. */
 const sharedBlocks = new WeakMap<Buffer, Promise<Buffer> | undefined>();
 
@@ -52,11 +59,11 @@ export function encodeJsonList<Row>(
           state = "closed";
           return Buffer.from(text);
         }
-        const chunk = await runPageStep(clock, () => encodePage(page, format));
+        const prefix = state === "open" ? "," : open;
+        const chunk = await runPageStep(clock, () => encodePage(page, prefix, format));
         if (chunk.length === 0) continue;
-        if (state === "open") return chunk;
         state = "open";
-        return Buffer.concat([Buffer.from(open), chunk.subarray(1)]);
+        return chunk;
       }
       return undefined;
     },
@@ -64,20 +71,28 @@ export function encodeJsonList<Row>(
   };
 }
 
-/** Encodes the rows of a page, each preceded by a comma. */
+/** Encodes the rows of a page after `prefix`, or returns no bytes if all of them are omitted. */
 function encodePage<Row>(
   page: readonly Row[],
+  prefix: string,
   { writeRow, writePage, sharesPages }: JsonListFormat<Row>,
 ): Buffer {
-  const known = sharedChunks.get(writeRow)?.get(page);
-  if (known !== undefined && known !== null) return known;
-  const chunk = writePage?.(page) ?? writeRows(page, writeRow);
+  const known = sharedPages.get(writeRow)?.get(page);
+  if (known?.prefix === prefix) return known.chunk;
+  const encoded = known ?? { prefix: ",", chunk: writePage?.(page) ?? writeRows(page, writeRow) };
+  const chunk = replacePrefix(encoded, prefix);
   if (sharesPages === true) {
-    const chunks = sharedChunks.get(writeRow) ?? new WeakMap();
-    sharedChunks.set(writeRow, chunks.set(page, known === null ? chunk : null));
-    if (known === null) sharedBlocks.set(chunk, undefined);
+    const recurs = known !== undefined || isRecurring(page);
+    const pages = sharedPages.get(writeRow) ?? new WeakMap();
+    sharedPages.set(writeRow, pages.set(page, recurs ? { prefix, chunk } : null));
+    if (recurs) sharedBlocks.set(chunk, undefined);
   }
   return chunk;
+}
+
+function replacePrefix({ prefix: previous, chunk }: EncodedPage, prefix: string): Buffer {
+  if (prefix === previous || chunk.length === 0) return chunk;
+  return Buffer.concat([Buffer.from(prefix), chunk.subarray(Buffer.byteLength(previous))]);
 }
 
 function writeRows<Row>(rows: readonly Row[], writeRow: (row: Row) => string): Buffer {
@@ -106,6 +121,8 @@ export function indentJsonStream(clock: Clock, json: JsonStream, indent?: string
 }
 
 const GZIP_HEADER = Buffer.from([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3]);
+/** Shorter chunks, such as a closing bracket, are not worth a call to the thread pool. */
+const MIN_DEFLATED_BYTES = 64;
 const deflateRawAsync = promisify(deflateRaw);
 let lastDeflate: Promise<unknown> = Promise.resolve();
 
@@ -135,6 +152,7 @@ export function gzipJsonStream(json: JsonStream): JsonStream {
       }
       checksum = crc32(chunk, checksum);
       size += chunk.length;
+      if (chunk.length < MIN_DEFLATED_BYTES) return createStoredBlock(chunk);
       if (!sharedBlocks.has(chunk)) return deflateChunk(chunk);
       const block = sharedBlocks.get(chunk) ?? deflateChunk(chunk).then(copyToUnpooledBuffer);
       sharedBlocks.set(chunk, block);
@@ -142,6 +160,11 @@ export function gzipJsonStream(json: JsonStream): JsonStream {
     },
     [Symbol.dispose]: () => json[Symbol.dispose](),
   };
+}
+
+/** Wraps fewer than 256 bytes in an uncompressed block (RFC 1951 §3.2.4). */
+function createStoredBlock(chunk: Buffer): Buffer {
+  return Buffer.concat([Buffer.from([0, chunk.length, 0, 0xff - chunk.length, 0xff]), chunk]);
 }
 
 /**

@@ -4,6 +4,8 @@ import {
   runPageStep,
   streamPages,
 } from "../../../lib/platform/index.ts";
+import { isRecurring, markRecurring } from "../../../lib/util/memoize.ts";
+import { isRecord } from "../../../lib/util/objects.ts";
 import {
   mapPages,
   type PageStream,
@@ -77,10 +79,15 @@ export async function forEachPage<Row>(
   }
 }
 
-/** Extracts the rows from each page of a result that is not itself a list. */
+/**
+ * Extracts the rows from each page of a result that is not itself a list. The rows of a page that
+ * recurs keep their encodings if `getRows` returns the same array again.
+ */
 export function selectListRows<Page, Row>(
   { value, more }: { readonly value: Page; readonly more?: PageStream<Page> | undefined },
   getRows: (page: Page) => readonly Row[],
 ): ListRows<Row> {
-  return { value: getRows(value), more: more && mapPages(more, getRows) };
+  const select = (page: Page): readonly Row[] =>
+    isRecord(page) && isRecurring(page) ? markRecurring(getRows(page)) : getRows(page);
+  return { value: select(value), more: more && mapPages(more, select) };
 }

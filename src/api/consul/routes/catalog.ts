@@ -1,6 +1,7 @@
 import { runPageSteps } from "../../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { indentJson, type JsonValue, quoteJson } from "../../../lib/util/json.ts";
+import { memoizeRecurring } from "../../../lib/util/memoize.ts";
 import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
 import {
   type CatalogNode,
@@ -12,14 +13,10 @@ import {
   type ReadOptions,
   type ReadResponse,
   registrationDecoder,
-  type ServiceInstance,
   type ServiceWithNode,
   UnknownFieldError,
   writeNode,
-  writeNodeServiceList,
-  writeNodeServices,
   writeNodes,
-  writeService,
   writeServiceNode,
   writeServiceNodes,
   writeServiceTags,
@@ -43,7 +40,6 @@ import {
   parseReadOptions,
   parseWriteOptions,
   READ_PARAMETERS,
-  readFromBackend,
   readListFromBackend,
   rejectNamespaceParam,
   validateConsistencyParams,
@@ -67,13 +63,12 @@ import {
   type RouteParameter,
 } from "../route.ts";
 import {
-  needsWanTranslation,
   translateInstanceAddresses,
   translateNodeAddress,
   translateRowsIfRemote,
-  translateServiceAddress,
 } from "../translate-addresses.ts";
 import { readFilteredServices, type ServiceTagsEntry } from "./catalog-filter.ts";
+import { respondWithNodeServices } from "./catalog-node.ts";
 
 const NODE = pathParam("node", "The node's name or ID");
 const SERVICE = pathParam("service", "The service's name");
@@ -127,6 +122,7 @@ const SERVICE_TAGS_FORMAT: ListFormat<ServiceTagsEntry> = {
   open: "{",
   close: "}",
   writeRow: ([name, tags]) => `${quoteJson(name)}:${writeStringList([...tags])}`,
+  sharesPages: true,
 };
 
 export const catalogRoutes: readonly Route[] = [
@@ -367,12 +363,15 @@ async function listServices(
     return respondWithList(context, { value }, { open: "{", close: "}", writeRow }, headers);
   }
   if (read.more === undefined) return jsonResponse(writeServiceTags(read.value), headers);
-  // The pages are in order, but an object lists names that look like numbers first.
-  const services = selectListRows(read, (page) =>
-    Object.entries(page).sort(([a], [b]) => compareStrings(a, b)),
-  );
-  return respondWithList<ServiceTagsEntry>(context, services, SERVICE_TAGS_FORMAT, headers);
+  const services = selectListRows(read, listServiceTags);
+  return respondWithList(context, services, SERVICE_TAGS_FORMAT, headers);
 }
+
+/** Sorts a page of services, because an object lists names that look like numbers first. */
+const listServiceTags = memoizeRecurring(
+  (page: Readonly<Record<string, readonly string[]>>): readonly ServiceTagsEntry[] =>
+    Object.entries(page).sort(([a], [b]) => compareStrings(a, b)),
+);
 
 function createInstancesRoute(path: Route["path"], description: string, connect: boolean): Route {
   return {
@@ -423,42 +422,10 @@ function createNodeRoute(path: Route["path"], description: string, shape: "map" 
       const options = parseReadOptions(call, context);
       const node = requirePathParam(call, "node name");
       return withReadErrorHeaders(async () => {
-        const { value, meta } = await readFromBackend(call, context, "Catalog.NodeServices", {
-          node,
-          options,
-        });
-        const headers = buildConsistencyHeaders(meta, options.consistency);
-        const found =
-          value !== undefined && needsWanTranslation(context, options.datacenter)
-            ? {
-                node: translateNodeAddress(value.node),
-                services: value.services.map(translateServiceAddress),
-              }
-            : value;
-        if (found !== undefined && found.services.length > MAX_WHOLE_LIST_ROWS)
-          return streamNodeServices(context, found, shape, headers);
-        const write = shape === "map" ? writeNodeServices : writeNodeServiceList;
-        return jsonResponse(write(found, options.filter !== ""), headers);
+        const request = { node, options };
+        const read = await readListFromBackend(call, context, "Catalog.NodeServices", request);
+        return respondWithNodeServices(context, read, shape, options);
       });
     },
   };
-}
-
-async function streamNodeServices(
-  context: RouteContext,
-  { node, services }: { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] },
-  shape: "map" | "list",
-  headers: readonly string[],
-): Promise<RouteResponse> {
-  const head = `{"Node":${writeNode(node)},"Services":`;
-  if (shape === "list") {
-    const format = { open: `${head}[`, close: "]}", writeRow: writeService };
-    return respondWithList(context, { value: services }, format, headers);
-  }
-  // The map is ordered by the exact ID, whereas the table ignores case.
-  const steps = sortInSteps(services, (a, b) => compareStrings(a.id, b.id));
-  const value = await runPageSteps(context.platform.clock, steps);
-  const writeRow = (service: ServiceInstance): string =>
-    `${quoteJson(service.id)}:${writeService(service)}`;
-  return respondWithList(context, { value }, { open: `${head}{`, close: "}}", writeRow }, headers);
 }

@@ -1,6 +1,10 @@
 import { runPageSteps } from "../../../lib/platform/index.ts";
 import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
-import { ServiceSummaries, writeNodeDetails } from "../../../model/index.ts";
+import {
+  type CatalogNodeDetails,
+  ServiceSummaries,
+  writeNodeDetails,
+} from "../../../model/index.ts";
 import {
   parseNodeMetaParams,
   parseReadOptions,
@@ -32,11 +36,15 @@ export const internalRoutes: readonly Route[] = [
       return withReadErrorHeaders(async () => {
         const read = await readListFromBackend(call, context, "Internal.Nodes", { options });
         const wanted = Object.entries(parseNodeMetaParams(call));
+        const matches = ({ node }: CatalogNodeDetails): boolean =>
+          wanted.every(([key, value]) => node.meta?.[key] === value);
+        // A page that matches entirely keeps its identity, and with it its encodings.
         const nodes = selectListRows(read, (page) =>
-          page.filter(({ node }) => wanted.every(([key, value]) => node.meta?.[key] === value)),
+          page.every(matches) ? page : page.filter(matches),
         );
+        const format = { writeRow: writeNodeDetails, sharesPages: true };
         const headers = buildQueryMetaHeaders(read.meta);
-        return respondWithList(context, nodes, { writeRow: writeNodeDetails }, headers);
+        return respondWithList(context, nodes, format, headers);
       });
     },
   },

@@ -49,22 +49,19 @@ export async function respondWithNodeServices(
   { datacenter, consistency, filter }: ReadOptions,
 ): Promise<RouteResponse> {
   const headers = buildConsistencyHeaders(read.meta, consistency);
-  const found =
-    read.value !== undefined && needsWanTranslation(context, datacenter)
-      ? {
-          node: translateNodeAddress(read.value.node),
-          services: read.value.services.map(translateServiceAddress),
-        }
-      : read.value;
-  if (found === undefined || (!read.more && found.services.length <= MAX_WHOLE_LIST_ROWS)) {
-    const write = shape === "map" ? writeNodeServices : writeNodeServiceList;
-    return jsonResponse(write(found, filter !== ""), headers);
-  }
+  const { value: found, more } = read;
+  const translates = needsWanTranslation(context, datacenter);
+  const node = found && (translates ? translateNodeAddress(found.node) : found.node);
   const services = selectListRows(read, (page) => page?.services ?? []);
+  if (node === undefined || (!more && services.value.length <= MAX_WHOLE_LIST_ROWS)) {
+    const all = translates ? services.value.map(translateServiceAddress) : services.value;
+    const write = shape === "map" ? writeNodeServices : writeNodeServiceList;
+    return jsonResponse(write(node && { node, services: all }, filter !== ""), headers);
+  }
   const rows = shape === "map" ? await sortById(context, services) : services;
   const plain = shape === "map" ? MAP_FORMAT : LIST_FORMAT;
   const format = translateRowsIfRemote(context, datacenter, plain, translateServiceAddress);
-  const open = `{"Node":${writeNode(found.node)},"Services":${format.open ?? "["}`;
+  const open = `{"Node":${writeNode(node)},"Services":${format.open ?? "["}`;
   return respondWithList(context, rows, { ...format, open }, headers);
 }
 

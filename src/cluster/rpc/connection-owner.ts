@@ -21,6 +21,8 @@ export interface RpcConnectionOwner<L> {
    */
   handler(link: L): RpcBackend | undefined;
   isDraining(): boolean;
+  /** Reports whether this agent is a server that is in contact with its leader. */
+  isInContact(): boolean;
   /** Returns the reason to reject the peer, or `undefined` to accept it. */
   refuse(hello: HelloMessage, link: L): string | undefined;
   sign(request: unknown, caller: TlsPeer | undefined): Promise<unknown>;

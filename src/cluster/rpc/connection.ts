@@ -39,6 +39,7 @@ import {
 } from "./hello.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
 import * as limits from "./limits.ts";
+import { HeartbeatReceiver, HeartbeatSender, SilenceMonitor } from "./liveness.ts";
 import { type CallOptions, getOverloadReason, OutgoingCalls } from "./outgoing-calls.ts";
 import { ConnectionLostError } from "./remote-error.ts";
 import { ReplyReader, readReplyHeader } from "./replies.ts";
@@ -84,6 +85,10 @@ export class RpcConnection {
   readonly #frameTargets: FrameHandlers;
   readonly #retirement: ConnectionDrainer;
   readonly #replies = new ReplyReader();
+  readonly #heartbeatSender: HeartbeatSender;
+  readonly #heartbeatReceiver: HeartbeatReceiver;
+  readonly #helloDeadline: Deadline;
+  #silence: SilenceMonitor | undefined;
   #hello: HelloMessage | undefined;
   #isCompact = false;
   #isOutdated = false;
@@ -96,8 +101,6 @@ export class RpcConnection {
   #handshakeTurn: Disposable | undefined;
   #peer: TlsPeer | undefined;
   #restriction: string | undefined;
-  #lastReceivedAt: number;
-  #watch: Deadline | undefined;
   #closed = false;
   #reason: Error | undefined;
 
@@ -135,8 +138,11 @@ export class RpcConnection {
       end: () => this.#connection.end(),
     });
     this.#frameTargets = { calls: this.#calls, serving: this.#serving };
-    this.#lastReceivedAt = host.clock.now();
-    this.#watch = host.deadlines.add(host.helloTimeoutMs, () =>
+    const liveness = { clock: host.clock, deadlines: host.deadlines, outbox: this.#outbox };
+    const isServing = (): boolean => this.#restriction === undefined && host.isInContact();
+    this.#heartbeatSender = new HeartbeatSender(liveness, isServing);
+    this.#heartbeatReceiver = new HeartbeatReceiver(liveness);
+    this.#helloDeadline = host.deadlines.add(host.helloTimeoutMs, () =>
       this.fail(new KvorumError("unavailable", "Handshake timed out")),
     );
     const ownerRefusal = host.admission?.findOwnerRefusal(connection);
@@ -229,6 +235,11 @@ export class RpcConnection {
 
   measureLink(): LinkQuality | undefined {
     return this.#connection.measureLink?.(this.#host.clock.now());
+  }
+
+  /** See `HeartbeatReceiver.follow`. */
+  followHeartbeats(onContactLost: () => void): number {
+    return this.#heartbeatReceiver.follow(onContactLost);
   }
 
   announceDiskFailure(): void {
@@ -407,7 +418,7 @@ export class RpcConnection {
 
   #onData(bytes: Buffer, isBorrowed = false): void {
     if (this.#reason !== undefined) return;
-    this.#lastReceivedAt = this.#host.clock.now();
+    this.#silence?.recordData();
     try {
       const isFirst = !this.#receivedData && this.#peer === undefined;
       if (isFirst && (bytes[0] === TLS_HANDSHAKE || this.#waitingTlsBytes !== undefined)) {
@@ -495,34 +506,33 @@ export class RpcConnection {
     this.#reader.setLimit(limits.MAX_FRAME_BYTES);
     if (this.dialed === undefined)
       this.#sendHello("cluster", keyId === undefined ? undefined : { keyId });
-    this.#watchSilence();
+    this.#host.deadlines.cancel(this.#helloDeadline);
+    this.#silence = this.#monitorSilence();
     this.#host.opened(this, hello);
   }
 
-  /** Detects a dead peer by pinging an idle connection and closing it if it stays silent. */
-  #watchSilence(): void {
-    if (this.#watch !== undefined) this.#host.deadlines.cancel(this.#watch);
-    this.#watch = this.#host.deadlines.add(limits.IDLE_PING_INTERVAL_MS, () => {
-      const silentMs = this.#host.clock.now() - this.#lastReceivedAt;
-      if (silentMs >= limits.PEER_IDLE_TIMEOUT_MS)
-        this.fail(
-          new KvorumError(
-            "unavailable",
-            `No data received from ${this.remote} for ${Math.round(silentMs)} ms`,
-          ),
-        );
-      else {
-        this.#retirement.poll();
-        if (silentMs >= limits.IDLE_PING_INTERVAL_MS)
-          this.#outbox.urgent(FRAME_KIND.ping, encodeMsgpack([]));
-        this.#watchSilence();
-      }
+  #monitorSilence(): SilenceMonitor {
+    return new SilenceMonitor({
+      clock: this.#host.clock,
+      deadlines: this.#host.deadlines,
+      outbox: this.#outbox,
+      isInUse: () =>
+        this.purpose !== "client" || this.#calls.awaitsPeer || this.#serving.awaitsPeer,
+      onCheck: () => this.#retirement.poll(),
+      onDead: (silentMs) => {
+        const reason = `No data received from ${this.remote} for ${Math.round(silentMs)} ms`;
+        this.fail(new KvorumError("unavailable", reason));
+      },
     });
   }
 
   #onControlFrame(kind: number, body: unknown): void {
     const fields = expectFrameArray(body);
     if (kind === FRAME_KIND.ping) this.#outbox.urgent(FRAME_KIND.pong, encodeMsgpack([]));
+    else if (kind === FRAME_KIND.heartbeat) this.#heartbeatReceiver.receive(fields[0]);
+    else if (kind === FRAME_KIND.contactLost) this.#heartbeatReceiver.handleContactLost();
+    else if (kind === FRAME_KIND.startHeartbeats) this.#heartbeatSender.start();
+    else if (kind === FRAME_KIND.stopHeartbeats) this.#heartbeatSender.stop();
     else if (kind === FRAME_KIND.book) this.#onAddressBook(fields);
     else if (kind === FRAME_KIND.retire) this.#retirement.onPeerRetire();
     else if (kind === FRAME_KIND.diskFailed) this.hasPeerDiskFailed = true;
@@ -543,7 +553,9 @@ export class RpcConnection {
     this.#closed = true;
     this.#outbox.close();
     this.#endHandshakeTurn();
-    if (this.#watch !== undefined) this.#host.deadlines.cancel(this.#watch);
+    this.#host.deadlines.cancel(this.#helloDeadline);
+    this.#silence?.[Symbol.dispose]();
+    this.#heartbeatSender.stop();
     const reason = new ConnectionLostError(this.#reason ?? error);
     this.#calls.close(reason);
     this.#serving.close(reason);

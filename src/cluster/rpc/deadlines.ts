@@ -29,10 +29,12 @@ export class DeadlineScheduler implements Disposable {
   }
 
   add(afterMs: number, run: () => void): Deadline {
-    const deadline: Deadline = { at: this.#clock.now() + Math.max(0, afterMs), run, heapAt: -1 };
-    this.#heap.add(deadline);
-    if (deadline.at < this.#timerAt) this.#arm();
-    return deadline;
+    return this.#addAt(this.#clock.now() + Math.max(0, afterMs), run);
+  }
+
+  /** Schedules a callback for the next multiple of `periodMs`, so that many share one wakeup. */
+  addAtNextPeriod(periodMs: number, run: () => void): Deadline {
+    return this.#addAt((Math.floor(this.#clock.now() / periodMs) + 1) * periodMs, run);
   }
 
   /** Cancels a deadline. Does nothing if it has already fired. */
@@ -44,6 +46,13 @@ export class DeadlineScheduler implements Disposable {
     this.#closed = true;
     this.#timer?.[Symbol.dispose]();
     while (this.#heap.pop() !== undefined);
+  }
+
+  #addAt(at: number, run: () => void): Deadline {
+    const deadline: Deadline = { at, run, heapAt: -1 };
+    this.#heap.add(deadline);
+    if (at < this.#timerAt) this.#arm();
+    return deadline;
   }
 
   #arm(): void {
@@ -61,14 +70,18 @@ export class DeadlineScheduler implements Disposable {
 
   #fire(): void {
     this.#timer = undefined;
-    this.#timerAt = Number.POSITIVE_INFINITY;
+    // The deadlines that the callbacks add arm no timer until all have run.
+    this.#timerAt = Number.NEGATIVE_INFINITY;
     const now = this.#clock.now();
-    for (let count = 0; count < MAX_DEADLINES_PER_TICK; count++) {
-      const next = this.#heap.peek();
-      if (next === undefined || next.at > now) break;
-      this.#heap.remove(next);
-      next.run();
+    try {
+      for (let count = 0; count < MAX_DEADLINES_PER_TICK; count++) {
+        const next = this.#heap.peek();
+        if (next === undefined || next.at > now) break;
+        this.#heap.remove(next);
+        next.run();
+      }
+    } finally {
+      this.#arm();
     }
-    if (this.#timer === undefined) this.#arm();
   }
 }

@@ -30,6 +30,10 @@ export const FRAME_KIND = {
   keepPage: 21,
   dropPage: 22,
   diskFailed: 23,
+  startHeartbeats: 24,
+  stopHeartbeats: 25,
+  heartbeat: 26,
+  contactLost: 27,
 } as const;
 
 export const FRAME_HEADER_BYTES = 5;

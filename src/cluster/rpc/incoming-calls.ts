@@ -84,6 +84,11 @@ export class IncomingCalls {
     return this.#downloads.size > 0 || this.#unconfirmedEnds > 0;
   }
 
+  /** Whether a stream in either direction is waiting for the peer. */
+  get awaitsPeer(): boolean {
+    return this.isStreaming || this.#uploads.size > 0;
+  }
+
   handlePong(): void {
     if (this.#unconfirmedEnds > 0) this.#unconfirmedEnds -= 1;
   }

@@ -12,6 +12,7 @@ import {
   isPagedMethod,
   type MethodName,
   type ReadOptions,
+  RPC_METHODS,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
 import { CALL_FORMS, type ResponseForm } from "./compact/calls.ts";
@@ -28,6 +29,10 @@ import type { RpcSendQueue } from "./send-queue.ts";
 import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
 import { IncomingStream, OutgoingStream } from "./stream.ts";
 import { WatchWindow } from "./watch-window.ts";
+
+const UNPROBED_METHODS: ReadonlySet<string> = new Set(
+  Object.entries(RPC_METHODS).flatMap(([name, { isProbed }]) => (isProbed ? [] : name)),
+);
 
 interface PendingCall {
   readonly method: string;
@@ -71,6 +76,8 @@ export class OutgoingCalls {
   #lastUnpacked: { readonly fields: unknown; readonly response: unknown } | undefined;
   /** Whether a call has been sent since the last reply, so that more are likely to follow. */
   #isBusy = false;
+  /** The number of pending calls whose method is not probed. */
+  #unprobedCount = 0;
   #nextId = 0;
   #closed = false;
 
@@ -83,6 +90,11 @@ export class OutgoingCalls {
 
   get size(): number {
     return this.#calls.size + this.#pages.size;
+  }
+
+  /** Whether a call or a stream is pending, apart from long polls that need no probes. */
+  get awaitsPeer(): boolean {
+    return this.size + this.#downloads.size > this.#unprobedCount;
   }
 
   /**
@@ -108,6 +120,7 @@ export class OutgoingCalls {
       );
       const caller = isPaged ? getCaller(request as object) : "";
       this.#calls.set(id, { method, caller, form: form?.response, resolve, reject, deadline });
+      if (UNPROBED_METHODS.has(method)) this.#unprobedCount += 1;
       options.onCancel?.(() => this.#abort(id, new CancelledError()));
       if (!this.#calls.has(id)) return;
       if (!fitsInFrame(body.byteLength)) this.#send(body, this.#trackUnsent(id));
@@ -316,6 +329,7 @@ export class OutgoingCalls {
     const call = this.#calls.get(id);
     if (call === undefined) return undefined;
     this.#calls.delete(id);
+    if (UNPROBED_METHODS.has(call.method)) this.#unprobedCount -= 1;
     this.#isBusy = false;
     this.#uploads.get(id)?.abort(new KvorumError("unavailable", "Stream closed by its reader"));
     this.#uploads.delete(id);

@@ -71,6 +71,8 @@ export class RpcTransport implements AsyncDisposable {
   readonly outdatedServers: OutdatedServers;
   /** Called when the limit for one host refuses a connection. */
   onRefusal: ((detail: string) => void) | undefined;
+  /** A server sends heartbeats only while this reports contact with its leader. */
+  isInContact: () => boolean = () => false;
   readonly #options: RpcOptions;
   readonly #scope = new Scope();
   readonly #logger: Logger;
@@ -140,6 +142,7 @@ export class RpcTransport implements AsyncDisposable {
       self: (purpose) => ({ ...this.self, purpose }),
       handler: (link) => this.#getHandler(link),
       isDraining: () => this.#isDraining,
+      isInContact: () => this.isInContact(),
       refuse: (hello, link) => this.#validatePeer(hello, link),
       sign: async (request, caller) => this.#signer(decodeSigningRequest(request), caller),
       opened: (link, hello) => this.#opened(link, hello),
@@ -331,6 +334,16 @@ export class RpcTransport implements AsyncDisposable {
     return (await gatherPages(method, response as object)) as MethodResponse<M>;
   }
 
+  /**
+   * Returns the time of a server's last heartbeat, or negative infinity if it has sent none. It
+   * sends heartbeats on an open connection for as long as this is called every few seconds. See
+   * `HeartbeatReceiver.follow`.
+   */
+  followHeartbeats(address: string, datacenter: string, onContactLost: () => void): number {
+    const link = this.#links.find(address, this.#getPurpose(datacenter));
+    return link?.followHeartbeats(onContactLost) ?? Number.NEGATIVE_INFINITY;
+  }
+
   async saveSnapshot(
     to: RpcTarget,
     request: StreamingRpcMethods["Snapshot.Save"]["request"],
@@ -405,12 +418,16 @@ export class RpcTransport implements AsyncDisposable {
     });
   }
 
+  #getPurpose(datacenter: string): ConnectionPurpose {
+    return datacenter === this.#options.datacenter ? this.#purpose : "datacenter";
+  }
+
   #getLink(to: RpcTarget): RpcConnection | Promise<RpcConnection> {
     if (this.#scope.closed)
       return Promise.reject(new KvorumError("unavailable", "Server is closing"));
     if ("id" in to) return this.#peers.configured(to.id, to.address).connected();
     const { address, datacenter = this.#options.datacenter } = to;
-    const purpose = datacenter === this.#options.datacenter ? this.#purpose : "datacenter";
+    const purpose = this.#getPurpose(datacenter);
     return (
       this.#links.find(address, purpose) ?? this.#dialer.shared({ address, purpose, datacenter })
     );

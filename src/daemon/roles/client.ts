@@ -35,8 +35,8 @@ import type { ShutdownController } from "./shutdown.ts";
 import { checkClientHasGossip } from "./start-checks.ts";
 
 /**
- * Interval and jitter for shuffling a client's server list, which rebalances load after an outage.
- * Matches Consul's `clientRPCMinReuseDuration`.
+ * Interval and jitter for restoring the order of a client's servers, which rebalances load after an
+ * outage. Matches Consul's `clientRPCMinReuseDuration`.
  */
 const SERVER_REBALANCE_INTERVAL_MS = 120_000;
 const SERVER_REBALANCE_JITTER_MS = 60_000;
@@ -167,7 +167,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
 }
 
 /**
- * Keeps the server list in sync with the gossip pool. The list is shuffled periodically, so that a
+ * Keeps the server list in sync with the gossip pool. Its order is restored periodically, so that a
  * server that recovers from an outage gets its share of clients again.
  */
 function trackServers(

@@ -127,10 +127,10 @@ export class RemoteBackend implements RpcBackend {
     });
   }
 
-  /** Shuffles the servers, and moves on if the new first one is silent or has no leader. */
+  /** Returns to the first server of the original order, unless it is silent or has no leader. */
   rebalance(): void {
     const { servers } = this.#options;
-    servers.shuffle();
+    servers.restoreOrder();
     if (servers.first !== undefined) this.#stalls.check(servers.first);
   }
 

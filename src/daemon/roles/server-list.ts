@@ -1,5 +1,4 @@
 import type { Clock, RandomSource } from "../../lib/platform/index.ts";
-import { shuffleInPlace } from "../../lib/util/collections/shuffle.ts";
 import {
   addFailure,
   compareHealth,
@@ -30,6 +29,8 @@ export class ServerList {
   readonly #platform: ServerListPlatform;
   /** In a random order, which spreads the agents over equally good servers. */
   #shuffled: Entry[] = [];
+  /** The names in the order that `#shuffled` would have if no server had failed. */
+  #originalOrder: string[] = [];
   #ranked: readonly Entry[] = [];
   #leaderAddress: string | undefined;
 
@@ -83,10 +84,12 @@ export class ServerList {
       if (server === undefined) return [];
       return server.address === entry.server.address ? entry : { server, health: "healthy" };
     });
+    this.#originalOrder = this.#originalOrder.filter((name) => current.has(name));
     for (const server of servers) {
       if (this.#find(server.name) !== undefined) continue;
       const at = this.#platform.random.int(this.#shuffled.length + 1);
       this.#shuffled.splice(at, 0, { server, health: "healthy" });
+      this.#originalOrder.splice(at, 0, server.name);
     }
     this.#rank();
   }
@@ -112,9 +115,12 @@ export class ServerList {
     this.#rank();
   }
 
-  /** Shuffles equally good servers uniformly. */
-  shuffle(): void {
-    shuffleInPlace(this.#shuffled, (below) => this.#platform.random.int(below));
+  /**
+   * Gives the servers that have failed their places in the shuffle back. That spreads the agents
+   * evenly again, and moves none of them in a cluster without failures.
+   */
+  restoreOrder(): void {
+    this.#shuffled = this.#originalOrder.flatMap((name) => this.#find(name) ?? []);
     this.#rank();
   }
 

@@ -43,7 +43,7 @@ async function countFarReads(
 
 describe("the stale reads of a client agent [slow]", () => {
   for (const follower of [0, 1])
-    it(`go to the near follower ${follower + 1}, also after the servers are shuffled`, () =>
+    it(`go to the near follower ${follower + 1}, also after the agent has rebalanced`, () =>
       runScenario(ZONES, async (world, api) => {
         await api.put("kv/k", "1");
         spread(world, follower);

@@ -1,3 +1,4 @@
+import { SERVER_HEARTBEAT_INTERVAL_MS } from "../../../cluster/rpc/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { IdTable } from "../../../lib/util/collections/id-table.ts";
@@ -7,12 +8,14 @@ import { compareHealth, hasLeader, type ServerHealth } from "./server-ranking.ts
 
 /** A server is probed if it has not answered a call after one to two of these intervals. */
 const ROUND_MS = 150;
-/** Blocking queries are expected to wait, so their server is probed only in every third round. */
-const ROUNDS_PER_WATCH_PROBE = 3;
+/** Blocking queries are expected to wait, so their server is probed only if its heartbeats stop. */
+const MAX_HEARTBEAT_AGE_MS = SERVER_HEARTBEAT_INTERVAL_MS + 100;
+/** How often the server of blocking queries is probed while it sends no heartbeats. */
+const WATCH_PROBE_INTERVAL_MS = 450;
 /** How often an unhealthy server is probed. During an outage, that is as often as for watches. */
 const RECHECK_INTERVAL_MS = 10_000;
 /** How long after the last call the agent keeps looking for the end of an outage. */
-const OUTAGE_RECHECK_ROUNDS = 60_000 / ROUND_MS;
+const OUTAGE_RECHECK_MS = 60_000;
 /**
  * Limits the failovers in one period, because the calls themselves may be what stalls a server. At
  * the limit, calls stay on their server until the period ends or the leader changes.
@@ -51,10 +54,12 @@ interface Stall {
 export class StallDetector {
   readonly #options: ProbeOptions;
   readonly #calls = new IdTable<{ readonly call: PendingCall; readonly round: number }>();
+  readonly #watches = new IdTable<PendingCall>();
   #lastId = 0;
   #round = 0;
-  #lastBusyRound = 0;
+  #calledAt = Number.NEGATIVE_INFINITY;
   #isRoundScheduled = false;
+  #isReviewScheduled = false;
   #recheckedAt = Number.NEGATIVE_INFINITY;
   /** The names of the servers that are being compared with the others. */
   readonly #checked = new Set<string>();
@@ -70,14 +75,19 @@ export class StallDetector {
 
   /** Tracks a call until `end` is called with the returned ID. */
   begin(call: PendingCall): number {
-    this.#calls.set(++this.#lastId, { call, round: this.#round });
-    this.#lastBusyRound = this.#round;
-    this.#scheduleRound();
+    this.#calledAt = this.#options.platform.clock.now();
+    if (call.isBlocking) {
+      this.#watches.set(++this.#lastId, call);
+      this.#scheduleReview(WATCH_PROBE_INTERVAL_MS);
+    } else {
+      this.#calls.set(++this.#lastId, { call, round: this.#round });
+      this.#scheduleRound();
+    }
     return this.#lastId;
   }
 
   end(id: number): void {
-    this.#calls.delete(id);
+    if (!this.#calls.delete(id)) this.#watches.delete(id);
   }
 
   recordReply({ name }: KnownServer): void {
@@ -98,15 +108,47 @@ export class StallDetector {
     this.#isRoundScheduled = true;
     this.#options.rpc.deadlines.add(ROUND_MS, () => {
       this.#isRoundScheduled = false;
-      const probesWatches = this.#round % ROUNDS_PER_WATCH_PROBE === 0;
+      const { servers } = this.#options;
       for (const { call, round } of this.#calls.values())
-        if (round < this.#round && (probesWatches || !call.isBlocking)) this.check(call.server);
-      if (probesWatches) this.#recheckUnhealthy();
+        if (round < this.#round) this.check(call.server);
       this.#round += 1;
-      const awaitsRecovery =
-        this.#options.servers.isOutage && this.#round - this.#lastBusyRound < OUTAGE_RECHECK_ROUNDS;
-      if (this.#calls.size > 0 || awaitsRecovery) this.#scheduleRound();
+      if (this.#calls.size > 0) this.#scheduleRound();
+      if (servers.all.some((server) => servers.getHealth(server) !== "healthy"))
+        this.#scheduleReview(WATCH_PROBE_INTERVAL_MS);
     });
+  }
+
+  #scheduleReview(afterMs: number): void {
+    if (this.#isReviewScheduled) return;
+    this.#isReviewScheduled = true;
+    this.#options.rpc.deadlines.add(afterMs, () => {
+      this.#isReviewScheduled = false;
+      this.#review();
+    });
+  }
+
+  /** Observes the servers from which no prompt reply is due: those of watches, and unhealthy ones. */
+  #review(): void {
+    const { servers, platform } = this.#options;
+    const now = platform.clock.now();
+    const watched = new Map(this.#watches.values().map(({ server }) => [server.address, server]));
+    const delaysMs = [...watched.values()].map((server) => this.#checkHeartbeats(server, now));
+    this.#recheckUnhealthy();
+    const awaitsRecovery = servers.isOutage && now - this.#calledAt < OUTAGE_RECHECK_MS;
+    if (awaitsRecovery) delaysMs.push(WATCH_PROBE_INTERVAL_MS);
+    if (delaysMs.length > 0) this.#scheduleReview(Math.min(...delaysMs));
+  }
+
+  /** Probes a server unless its heartbeats vouch for it. Returns the delay until the next check. */
+  #checkHeartbeats(server: KnownServer, now: number): number {
+    const { rpc, servers, datacenter } = this.#options;
+    const heartbeatAt = rpc.followHeartbeats(server.address, datacenter, () => this.check(server));
+    const leftMs = heartbeatAt + MAX_HEARTBEAT_AGE_MS - now;
+    // Only a probe ends a suspicion.
+    const isSuspect = this.#stalls.has(server.name) || servers.getHealth(server) !== "healthy";
+    if (leftMs > 0 && !isSuspect) return leftMs;
+    this.check(server);
+    return WATCH_PROBE_INTERVAL_MS;
   }
 
   /** Probes the servers that get no calls because of their health, so that they can recover. */
@@ -176,7 +218,10 @@ export class StallDetector {
   /** Interrupts the calls that should have been answered by now. */
   #moveCalls(server: KnownServer): void {
     const now = this.#options.platform.clock.now();
-    const calls = this.#listMovable(server).filter(({ isBlocking }) => !isBlocking);
+    const calls = listMovable(
+      this.#calls.values().map(({ call }) => call),
+      server,
+    );
     this.#moveTimes = this.#moveTimes.filter((at) => now - at < MOVE_PERIOD_MS);
     if (calls.length === 0 || this.#moveTimes.length >= MAX_MOVES_PER_PERIOD) return;
     this.#moveTimes = [...this.#moveTimes, now];
@@ -186,19 +231,12 @@ export class StallDetector {
   /** Interrupts a server's watches, if its stall has lasted long enough for their number. */
   #moveWatches(server: KnownServer, stalledSince: number): void {
     const now = this.#options.platform.clock.now();
-    const watches = this.#listMovable(server).filter(
-      ({ isBlocking, movedAt }) =>
-        isBlocking && (movedAt === undefined || now - movedAt >= WATCH_STAY_MS),
+    const watches = listMovable(this.#watches.values(), server).filter(
+      ({ movedAt }) => movedAt === undefined || now - movedAt >= WATCH_STAY_MS,
     );
     if (now - stalledSince < PATIENCE_PER_WATCH_MS * watches.length) return;
     this.#stalls.delete(server.name);
     for (const { interrupt } of watches) interrupt?.();
-  }
-
-  #listMovable({ name }: KnownServer): PendingCall[] {
-    return [...this.#calls.values()]
-      .map(({ call }) => call)
-      .filter(({ server, interrupt }) => server.name === name && interrupt !== undefined);
   }
 
   #startProbe(server: KnownServer): Probe {
@@ -228,6 +266,10 @@ export class StallDetector {
       event?.then(() => resolve(deadlines.cancel(deadline)), reject);
     });
   }
+}
+
+function listMovable(calls: readonly PendingCall[], { name }: KnownServer): PendingCall[] {
+  return calls.filter(({ server, interrupt }) => server.name === name && interrupt !== undefined);
 }
 
 /** A probe that may still be running. Its server counts as silent until it answers. */

@@ -32,6 +32,25 @@ describe("DeadlineScheduler", () => {
     assert.deepEqual(ran, []);
   });
 
+  it("wakes once for each period, however many callbacks repeat in it", () => {
+    const clock = new ManualClock();
+    const deadlines = new DeadlineScheduler(clock);
+    const ran: number[] = [];
+    const repeat = (): void => {
+      ran.push(clock.now());
+      deadlines.addAtNextPeriod(100, repeat);
+    };
+    for (const startMs of [10, 40]) {
+      clock.advanceTo(startMs);
+      deadlines.addAtNextPeriod(100, repeat);
+    }
+
+    clock.advanceTo(250);
+
+    assert.deepEqual(ran, [100, 100, 200, 200]);
+    assert.equal(clock.timers, 3);
+  });
+
   it("uses one timer for 10,000 deadlines", () => {
     const clock = new ManualClock();
     const deadlines = new DeadlineScheduler(clock);

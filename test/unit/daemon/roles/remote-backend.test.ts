@@ -10,6 +10,7 @@ import { createRealPlatform, streamPages } from "../../../../src/lib/platform/in
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { getMorePages } from "../../../../src/model/index.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { until } from "../../../support/until.ts";
 import { createFakeBackend, READ, startRpc, testNodeId, WRITE } from "../../cluster/rpc/helpers.ts";
 
@@ -32,6 +33,19 @@ describe("ServerList", () => {
     list.recordFailure(c);
     list.update([]);
     assert.equal(list.first, undefined);
+  });
+
+  it("returns to its original order once a failure no longer counts", () => {
+    const clock = new ManualClock();
+    const list = new ServerList({ random, clock });
+    const getOrder = (): string => list.all.map(({ name }) => name).join("");
+    list.update(["c", "b", "a"].map((name) => ({ name, address: `${name}:1` })));
+    list.recordFailure(list.first ?? assert.fail());
+    list.restoreOrder();
+    assert.equal(getOrder(), "bca");
+    clock.advanceTo(60_000);
+    list.restoreOrder();
+    assert.equal(getOrder(), "abc");
   });
 });
 

@@ -2,12 +2,7 @@
 import { readFileSync } from "node:fs";
 import { PLAINTEXT_RPC_CONFIG } from "../../../src/cluster/rpc/security.ts";
 import type { KnownServer } from "../../../src/daemon/roles/server-list.ts";
-import {
-  type ConnectionHandlers,
-  createRealPlatform,
-  TlsContext,
-} from "../../../src/lib/platform/index.ts";
-import { RealNetwork } from "../../../src/lib/platform/net/network.ts";
+import { createRealPlatform, TlsContext } from "../../../src/lib/platform/index.ts";
 import { mapConcurrently } from "../../../src/lib/util/async/concurrency-limiter.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { InstanceWithChecks } from "../../../src/model/index.ts";
@@ -15,6 +10,7 @@ import { until } from "../../../test/support/until.ts";
 import { serveCommands } from "../crowd-process.ts";
 import { FleetAgent } from "./agent.ts";
 import type { RowSummary } from "./names.ts";
+import { CrowdNetwork } from "./network.ts";
 import { shareDecodedRows } from "./shared-rows.ts";
 
 interface JoinCommand {
@@ -56,31 +52,14 @@ const JOIN_POLL_MS = 10;
 const FIRST_HOST = 10;
 const HOSTS = 240;
 
-const counts = { receivedBytes: 0, lookups: 0, failedLookups: 0 };
+const counts = { lookups: 0, failedLookups: 0 };
 
-class CountingNetwork extends RealNetwork {
-  override connect(
-    ...[address, createHandlers, ...rest]: Parameters<RealNetwork["connect"]>
-  ): ReturnType<RealNetwork["connect"]> {
-    return super.connect(address, (opened) => countReceived(createHandlers(opened)), ...rest);
-  }
-}
-
-function countReceived(handlers: ConnectionHandlers): ConnectionHandlers {
-  const { onData, onBorrowedData } = handlers;
-  const count = (receive: typeof onData) => (bytes: Buffer) => {
-    counts.receivedBytes += bytes.length;
-    receive(bytes);
-  };
-  const borrowing = onBorrowedData && { onBorrowedData: count(onBorrowedData) };
-  return { ...handlers, onData: count(onData), ...borrowing };
-}
-
+const crowdNetwork = new CrowdNetwork();
 const platform = {
   ...createRealPlatform(new Scope(), {
     log: { level: "warn", write: (text) => void process.stderr.write(text) },
   }),
-  network: new CountingNetwork(),
+  network: crowdNetwork,
 };
 let agents: readonly FleetAgent[] = [];
 
@@ -139,12 +118,15 @@ function report(): FleetReport {
   const { user, system } = process.cpuUsage();
   return {
     ...counts,
+    receivedBytes: crowdNetwork.receivedBytes,
     index: agents.reduce((min, { listing }) => Math.min(min, listing.index), Number.MAX_VALUE),
     changedAt: agents.reduce((max, { changedAt }) => Math.max(max, changedAt), 0),
     cpuTimeMs: (user + system) / 1000,
   };
 }
 
+// During an outage, the stack traces of failed calls would take most of the CPU time.
+Error.stackTraceLimit = 0;
 shareDecodedRows();
 serveCommands(async (command: FleetCommand): Promise<FleetReport> => {
   if (command.kind === "join") await join(command);

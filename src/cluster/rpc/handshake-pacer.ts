@@ -23,7 +23,8 @@ export class HandshakePacer {
   #running = 0;
   #isScheduled = false;
   #hasAccepted = false;
-  #lastStartAt = Number.NEGATIVE_INFINITY;
+  /** The first tick since the last start in which the handshakes paused for new connections. */
+  #pausedAt: number | undefined;
 
   constructor(clock: Pick<Clock, "now" | "soon">, deadlines: DeadlineScheduler) {
     this.#clock = clock;
@@ -57,7 +58,9 @@ export class HandshakePacer {
     if (this.#running >= MAX_CONCURRENT_HANDSHAKES) return;
     this.#isScheduled = true;
     this.#clock.soon(() => {
-      const isOverdue = this.#clock.now() - this.#lastStartAt >= MAX_HANDSHAKE_PAUSE_MS;
+      const now = this.#clock.now();
+      this.#pausedAt ??= now;
+      const isOverdue = now - this.#pausedAt >= MAX_HANDSHAKE_PAUSE_MS;
       if (!this.#hasAccepted || isOverdue) this.#startNewest();
       this.#hasAccepted = false;
       this.#isScheduled = false;
@@ -66,6 +69,7 @@ export class HandshakePacer {
   }
 
   #startNewest(): void {
+    this.#pausedAt = undefined;
     const handshake = this.#waiting.pop();
     if (handshake === undefined) return;
     const releaseSlot = (): void => {
@@ -77,7 +81,6 @@ export class HandshakePacer {
     const deadline = this.#deadlines.add(HANDSHAKE_SLOT_MS, releaseSlot);
     handshake.releaseSlot = releaseSlot;
     this.#running += 1;
-    this.#lastStartAt = this.#clock.now();
     handshake.start();
   }
 }

@@ -10,7 +10,7 @@ export const MAX_CONCURRENT_HANDSHAKES = 32;
 /** A handshake counts toward that limit for this long, so that silent peers cannot block others. */
 export const HANDSHAKE_SLOT_MS = 250;
 /** How long handshakes may pause while new connections keep arriving. */
-export const MAX_HANDSHAKE_PAUSE_MS = 10;
+export const MAX_HANDSHAKE_PAUSE_MS = 20;
 /** Maximum size of what a peer sends while its handshake waits. One TLS record is smaller. */
 export const MAX_WAITING_HANDSHAKE_BYTES = 32 * 1024;
 /**

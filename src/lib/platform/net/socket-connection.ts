@@ -85,8 +85,12 @@ export class SocketConnection implements Connection {
     const tcp = this.#socket;
     this.#isHandshaking = true;
     for (const event of ["data", "drain", "end"]) tcp.removeAllListeners(event);
+    // A peer that closes its side during the handshake has given up.
+    const { allowHalfOpen } = tcp;
+    tcp.allowHalfOpen = false;
     const outcome = {
       onSecure: (socket: Socket, peer: TlsPeer) => {
+        socket.allowHalfOpen = allowHalfOpen;
         this.#socket = socket;
         this.#isHandshaking = false;
         this.#watchClose(socket);

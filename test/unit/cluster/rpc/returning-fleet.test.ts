@@ -5,6 +5,7 @@ import { DeadlineScheduler } from "../../../../src/cluster/rpc/deadlines.ts";
 import { HandshakePacer } from "../../../../src/cluster/rpc/handshake-pacer.ts";
 import { type RpcAdmission, RpcTransport } from "../../../../src/cluster/rpc/index.ts";
 import * as limits from "../../../../src/cluster/rpc/limits.ts";
+import { PSK_SERVER_NAME } from "../../../../src/cluster/rpc/security.ts";
 import {
   type Connection,
   type ConnectionHandlers,
@@ -77,12 +78,12 @@ describe("HandshakePacer", () => {
 
   it("pauses for a limited time while connections arrive in every tick", () => {
     const { clock, pacer, started } = enqueueHandshakes(MAX);
-    for (let now = 0; now <= 2 * limits.MAX_HANDSHAKE_PAUSE_MS; now++) {
+    for (let now = 0; now < 3 * limits.MAX_HANDSHAKE_PAUSE_MS; now++) {
       clock.advanceTo(now);
       pacer.recordAccept();
       clock.tick();
     }
-    assert.equal(started.length, 3);
+    assert.equal(started.length, 2);
   });
 });
 
@@ -153,6 +154,18 @@ describe("a server with waiting handshakes", () => {
     const server = await startAgent(scope, 1, "127.0.0.1:0", { network: new SplittingNetwork() });
     const client = await startAgent(scope, 2, "");
     assert.equal((await client.greet(server.address)).id, server.self.id);
+  });
+
+  it("closes a connection whose peer gives up during the handshake", async () => {
+    await using scope = new Scope();
+    const clock = new SteppedClock();
+    const server = await startAgent(scope, 1, "127.0.0.1:0", { clock });
+    server.located(testNodeId(2), "127.0.0.1:8300");
+    const socket = connect(parseAddress(server.address)).on("error", () => undefined);
+    // This is the start of a TLS record. The server's clock never reaches its timeout.
+    const recordHeader = Buffer.of(0x16, 3, 1, 1, 0);
+    socket.resume().end(Buffer.concat([recordHeader, Buffer.from(PSK_SERVER_NAME)]));
+    await until("the server closes the connection", () => socket.closed);
   });
 
   it("closes a connection that keeps sending while it waits", async () => {

@@ -48,6 +48,7 @@ export interface FleetReport {
 const JOINERS = 32;
 const JOIN_TIMEOUT_MS = 300_000;
 const JOIN_POLL_MS = 10;
+const AGENTS_VERIFIED_PER_TICK = 200;
 /** The agents share the addresses above the servers', and stay within the limit for each host. */
 const FIRST_HOST = 10;
 const HOSTS = 240;
@@ -99,7 +100,7 @@ async function verify(expected: readonly RowSummary[]): Promise<void> {
     if (at !== expected.length)
       throw new Error(`Agent ${number} has ${at} rows instead of ${expected.length}`);
     // The other agents must keep answering the servers.
-    await new Promise(setImmediate);
+    if (number % AGENTS_VERIFIED_PER_TICK === 0) await new Promise(setImmediate);
   }
 }
 

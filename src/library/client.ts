@@ -238,7 +238,7 @@ export class Client extends HttpClient {
     options: WatchOptions & Pick<ChangeOptions, "stream"> = {},
   ): AsyncGenerator<readonly KvPair[], void, undefined> {
     const feedOptions = { ...options, index: undefined };
-    const feed = createFeed(this, { kind: "kv", name: prefix }, feedOptions);
+    const feed = createFeed(this, { kind: "kv", name: prefix, sharesRows: true }, feedOptions);
     return startCancelable(options.signal, (signal) => watchEntries(feed, signal));
   }
 

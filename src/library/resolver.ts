@@ -8,6 +8,7 @@ import {
 import { runCallback, subscribe } from "../api/mirror/index.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../lib/util/errors.ts";
+import { memoizeByObject } from "../lib/util/memoize.ts";
 import { isMaintenanceCheck } from "../model/index.ts";
 import type { AddedMethods } from "./added-members.ts";
 import type { InstanceOptions } from "./apis/catalog.ts";
@@ -147,6 +148,11 @@ class WatchingResolver implements ServiceResolver {
   readonly #options: ResolverOptions;
   /** The selected instances by node and ID. It is incomplete during a listing. */
   readonly #selected = new Map<string, Candidate>();
+  /** The listings of blocking queries share their unchanged entries. */
+  readonly #decode = memoizeByObject((entry: ServiceHealth) => ({
+    key: buildKey(entry.Node.Node, entry.Service.ID),
+    candidate: toCandidate(entry, this.#options),
+  }));
   readonly #calls: CallContext<Instance>;
   readonly #sender: HttpSender;
   #subscription: AsyncDisposable | undefined;
@@ -174,7 +180,8 @@ class WatchingResolver implements ServiceResolver {
       this.error = error;
       runCallback(this.#options.onError, error);
     };
-    const feed = new ChangeFeed(client, { kind: "service", name, query, stream, onError });
+    const request = { kind: "service", name, query, stream, sharesRows: true, onError } as const;
+    const feed = new ChangeFeed(client, request);
     this.#subscription = await subscribe(feed, signal, (event) => {
       if ("index" in event) this.error = feed.denial;
       this.#apply(decodeServiceEvent(event));
@@ -218,8 +225,7 @@ class WatchingResolver implements ServiceResolver {
   }
 
   #select(entry: ServiceHealth): void {
-    const key = buildKey(entry.Node.Node, entry.Service.ID);
-    const candidate = toCandidate(entry, this.#options);
+    const { key, candidate } = this.#decode(entry);
     if (candidate === undefined) this.#selected.delete(key);
     else this.#selected.set(key, candidate);
   }

@@ -8,6 +8,7 @@ import {
   validateAgentAnswer,
 } from "./client.ts";
 import { createDenialError, findMissingPermission, type ListSubject } from "./denial.ts";
+import type { ListParser } from "./list-parser.ts";
 
 /** An endpoint that supports blocking queries. */
 export interface BlockingQueryEndpoint {
@@ -23,6 +24,8 @@ export interface BlockingQueryEndpoint {
 
 interface QueryOptions extends Pick<CallOptions, "signal" | "timeoutMs"> {
   readonly index: string | undefined;
+  /** Reuses the unchanged rows of its previous result. */
+  readonly parser?: ListParser | undefined;
 }
 
 interface BlockingQueryResult {
@@ -44,29 +47,30 @@ interface BlockingQueryResult {
 export async function runBlockingQuery(
   client: Client,
   endpoint: BlockingQueryEndpoint,
-  { index, ...limits }: QueryOptions,
+  { index, parser, ...limits }: QueryOptions,
 ): Promise<BlockingQueryResult> {
   const { subject, query } = endpoint;
-  const result = await sendQuery(client, endpoint, { index, ...limits });
+  const result = await sendQuery(client, endpoint, { index, parser, ...limits });
   if (subject === undefined || !result.mayBeHidden) return result;
   const permission = await findMissingPermission(client, subject, { query, ...limits });
   if (permission !== "") throw createDenialError(permission);
   // The permission may be newer than the empty result.
-  return sendQuery(client, endpoint, { index: undefined, ...limits });
+  return sendQuery(client, endpoint, { index: undefined, parser, ...limits });
 }
 
 async function sendQuery(
   client: Client,
   { path, query, blocking, mayBeAbsent, subject }: BlockingQueryEndpoint,
-  { index, ...limits }: QueryOptions,
+  { index, parser, ...limits }: QueryOptions,
 ): Promise<BlockingQueryResult> {
   const options: CallOptions = { query: { ...query, [blocking]: index }, ...limits };
   const response = await client.call("GET", path, options);
   if (response.status !== 200 && !(mayBeAbsent && response.status === 404))
     throw createStatusError(response);
   if (response.headers["x-consul-contenthash"] === undefined) validateAgentAnswer(response);
-  const body =
-    response.status === 404 ? null : parseSingleJsonValue(response.body.toString("utf8"));
+  const parse = (): JsonValue =>
+    parser ? parser.parse(response.body) : parseSingleJsonValue(response.body.toString("utf8"));
+  const body = response.status === 404 ? null : parse();
   const header = String(
     response.headers[blocking === "hash" ? "x-consul-contenthash" : "x-consul-index"] ?? "",
   );

@@ -20,6 +20,7 @@ import {
   TransportError,
 } from "./errors.ts";
 import { HiddenKeyCheck, HiddenNodeCheck, type HiddenRowCheck } from "./hidden-rows.ts";
+import { ListParser } from "./list-parser.ts";
 import type { ServerEvent } from "./server-events.ts";
 import { sleepUnlessAborted } from "./sleep.ts";
 import { SILENCE_TIMEOUT_MS, StreamConnection } from "./stream-connection.ts";
@@ -60,6 +61,8 @@ export interface FeedRequest {
   readonly stream?: boolean | undefined;
   /** Receives listings at full speed, for a consumer that may be slow. */
   readonly readsAhead?: boolean;
+  /** Set if the consumer never modifies a row. Listings of blocking queries then share their rows. */
+  readonly sharesRows?: boolean;
   /** Returns the keys that ACLs must not hide. A listing that hides one gets no `synced`. */
   readonly getRequiredKeys?: (() => readonly string[]) | undefined;
   /** Receives each error that is retried, and each `denial`. */
@@ -109,6 +112,8 @@ export class ChangeFeed {
   #hasEvents = false;
   /** Blocking queries replace the stream until `end` aborts. */
   #fallback: { readonly mode: PollMode; readonly end: AbortSignal } | undefined;
+  /** Holds the last result of a blocking query, until a stream works. */
+  #parser: ListParser | undefined;
 
   constructor(client: Client, request: FeedRequest) {
     const { index = "0", epoch, query, stream = true } = request;
@@ -146,12 +151,36 @@ export class ChangeFeed {
     } while (!signal.aborted);
   }
 
+  /**
+   * Reports whether the keys of this feed are still as they were at one of its positions, without
+   * reading them. Returns false if it cannot tell. Rejects with a client error.
+   */
+  async isUnchangedSince(position: ChangePosition, signal: AbortSignal): Promise<boolean> {
+    if (Client.getOptions(this.#client).token !== this.#token) return false;
+    if (this.#position === undefined) {
+      // Only an equal index proves it, because a restore brings older indexes back.
+      const query = { ...this.#request.query, keys: true, separator: "/", limit: 1 };
+      const options = { query, signal, timeoutMs: SILENCE_TIMEOUT_MS };
+      const response = await this.#client.call("GET", this.#readPath, options);
+      const isResult = response.status === 200 || response.status === 404;
+      return isResult && response.headers["x-consul-index"] === position.index;
+    }
+    // A resumed stream reports every change, restore and new permission before `synced`.
+    for await (const { event } of this.#createConnection(position).read(signal))
+      if (event !== "progress") return event === "synced";
+    return false;
+  }
+
   /** Yields a stream's events, and rejects when it ends. Returns if there is no stream. */
   async *#stream(signal: AbortSignal): AsyncGenerator<JsonEvent, PollMode> {
     using slot = this.#canStream ? Client.reserveStream(this.#client) : undefined;
     if (slot === undefined) return "blocking";
     for (let isRetry = false; ; isRetry = true) {
-      const connection = this.#createConnection();
+      const { token } = Client.getOptions(this.#client);
+      // Another token may see other rows.
+      if (token !== this.#token) this.#position = undefined;
+      this.#token = token;
+      const connection = this.#createConnection(this.#position);
       try {
         yield* this.#readEvents(connection, signal);
         return "blocking";
@@ -170,12 +199,8 @@ export class ChangeFeed {
     return isRefusal(error) && Client.getOptions(this.#client).token === this.#token;
   }
 
-  #createConnection(): StreamConnection {
+  #createConnection(position: ChangePosition | undefined): StreamConnection {
     const { kind, name, query, readsAhead = false } = this.#request;
-    const { token } = Client.getOptions(this.#client);
-    // Another token may see other rows.
-    if (token !== this.#token) this.#position = undefined;
-    this.#token = token;
     return new StreamConnection(this.#client, {
       path:
         kind === "kv"
@@ -183,9 +208,9 @@ export class ChangeFeed {
           : `/v1/changes/service/${encodeURIComponent(name)}`,
       query: {
         ...query,
-        index: this.#position?.index,
-        epoch: this.#position?.epoch ?? "",
-        "check-auth": kind === "kv" && Boolean(token),
+        index: position?.index,
+        epoch: position?.epoch ?? "",
+        "check-auth": kind === "kv" && Boolean(this.#token),
       },
       readsAhead,
       probe: (signal) => this.#probe(signal),
@@ -203,6 +228,7 @@ export class ChangeFeed {
       const event = decodeEvent(fields, data);
       if (event === undefined) continue;
       this.#hasEvents = true;
+      this.#parser = undefined;
       if (signal.aborted) break;
       const denial = data["MissingPermission"]
         ? createDenialError(asString(data["MissingPermission"]))
@@ -261,8 +287,10 @@ export class ChangeFeed {
   /** Runs a blocking query. Rejects with a denial if ACLs hide all rows, or known ones. */
   async #query(
     endpoint: BlockingQueryEndpoint,
-    options: { index: string | undefined; signal: AbortSignal; timeoutMs: number },
+    request: { index: string | undefined; signal: AbortSignal; timeoutMs: number },
   ): Promise<{ readonly value: JsonValue; readonly index: string }> {
+    if (this.#request.sharesRows) this.#parser ??= new ListParser();
+    const options = { ...request, parser: this.#parser };
     const result = await runBlockingQuery(this.#client, endpoint, options);
     const listing = toListing(asList(result.value), result.index);
     const denial = await this.#findHiddenRows(listing, options.signal);

@@ -46,6 +46,7 @@ export {
   type KvWriteOptions,
   validateKey,
 } from "./kv.ts";
+export { ListParser } from "./list-parser.ts";
 export { acquireLock } from "./lock/acquire.ts";
 export { LockBusyError } from "./lock/distributed-lock.ts";
 export type { HeldLock } from "./lock/held-lock.ts";

@@ -49,7 +49,7 @@ export type KeyEvent = ChangeEvent<KvPair, KeyChange>;
 /** Creates the feed of a key prefix or a service. */
 export function createFeed(
   client: Client,
-  subject: Pick<FeedRequest, "kind" | "name" | "readsAhead" | "getRequiredKeys">,
+  subject: Pick<FeedRequest, "kind" | "name" | "readsAhead" | "sharesRows" | "getRequiredKeys">,
   options: KeyChangeOptions,
 ): ChangeFeed {
   rejectUnknownFields("A watch", options, subject.kind === "kv" ? KEY_OPTIONS : OPTIONS);

@@ -1,5 +1,6 @@
 // Follows several keys and folders as one. Each prefix has a mirror, but two mirrors can be at
-// different indexes. With more than one, they only signal a change, and a transaction reads the keys.
+// different indexes. With more than one, a transaction reads the small prefixes, and the store
+// confirms that the large ones have not changed meanwhile.
 import { isDeepStrictEqual } from "node:util";
 import { Timer } from "../../lib/platform/dial/index.ts";
 import { combineSignals } from "../../lib/util/async/abort.ts";
@@ -18,11 +19,23 @@ import {
 import type { KeyChange } from "./changes.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { type KeySelection, KeySnapshot } from "./key-snapshot.ts";
-import { isMirrorCurrent, type Mirror, type MirrorOptions, startMirror } from "./mirror.ts";
+import {
+  isMirrorCurrent,
+  type Mirror,
+  type MirrorOptions,
+  prepareMirrorCheck,
+  startMirror,
+} from "./mirror.ts";
 import { readPrefixes } from "./read-prefixes.ts";
 import { RETRY_DELAY_MS } from "./retry.ts";
 
 const READ_TIMEOUT_MS = 20_000;
+/** Confirming a mirror takes a request of its own, which costs about as much as this many keys. */
+const MIN_CONFIRMED_KEYS = 128;
+/** Frequent writes can outrun every confirmation. The transaction then reads all prefixes. */
+const MAX_CONFIRMATION_ATTEMPTS = 3;
+
+type ReadOptions = CallOptions & { readonly signal: AbortSignal };
 
 interface KeyViewOptions extends Pick<MirrorOptions, "datacenter" | "stale" | "stream" | "signal"> {
   /**
@@ -166,11 +179,10 @@ class MirroredKeys implements KeyView {
       signal: combineSignals(this.#hasStarted ? undefined : signal, this.#disposed.signal),
       timeoutMs: READ_TIMEOUT_MS,
     };
-    const mirrored = this.#listMirroredEntries();
     const snapshot =
       this.#mirrors.size > 1
-        ? await this.#readAtOnce(mirrored, options)
-        : new KeySnapshot(mirrored);
+        ? await this.#readAtOneIndex(options)
+        : new KeySnapshot(this.#listSelected([...this.#mirrors.values()]));
     for (const folder of this.#filter.folders) {
       // A folder that has its own mirror gets its denial from there.
       if (this.#mirrors.has(folder) || snapshot.list(folder).length > 0) continue;
@@ -180,14 +192,37 @@ class MirroredKeys implements KeyView {
     return snapshot;
   }
 
-  /** Reads all prefixes at one index. Rejects if ACLs hide one of the `mirrored` entries. */
-  async #readAtOnce(mirrored: readonly KvPair[], options: CallOptions): Promise<KeySnapshot> {
-    const entries = await readPrefixes(this.#client, this.#filter.prefixes, options);
+  /** Combines the large mirrors with a read of the other prefixes, if they are at one index. */
+  async #readAtOneIndex(options: ReadOptions): Promise<KeySnapshot> {
+    // A stale confirmation could come from another server than the transaction.
+    const attempts = this.#isStale ? 0 : MAX_CONFIRMATION_ATTEMPTS;
+    for (let attempt = 0; attempt < attempts; attempt++) {
+      const all = [...this.#mirrors];
+      const large = all.map(([, mirror]) => mirror).filter(isLarge);
+      const small = all.filter(([, mirror]) => !isLarge(mirror)).map(([prefix]) => prefix);
+      const checks = large.map(prepareMirrorCheck);
+      const largeEntries = this.#listSelected(large);
+      const smallEntries = await this.#readInTransaction(small, options);
+      if (await passesAll(checks, options.signal))
+        return new KeySnapshot(largeEntries.concat(smallEntries));
+    }
+    return new KeySnapshot(await this.#readInTransaction(this.#filter.prefixes, options));
+  }
+
+  /** Reads prefixes at one index. Rejects if ACLs hide an entry that their mirrors have. */
+  async #readInTransaction(
+    prefixes: readonly string[],
+    options: ReadOptions,
+  ): Promise<readonly KvPair[]> {
+    if (prefixes.length === 0) return [];
+    const mirrored = this.#listSelected(prefixes.flatMap((name) => this.#mirrors.get(name) ?? []));
+    const entries = await readPrefixes(this.#client, prefixes, options);
     const snapshot = new KeySnapshot(entries.filter(({ key }) => this.#filter.includes(key)));
-    const required = new Set(this.#listRequiredKeys());
+    const missing = mirrored.filter(({ key }) => snapshot.get(key) === undefined);
+    const required = new Set(missing.length > 0 ? this.#listRequiredKeys() : []);
     // The mirrors learn of a lost permission later, and keep their token through a rotation.
-    for (const { key, createIndex } of mirrored) {
-      if (!required.has(key) || snapshot.get(key) !== undefined || !this.#isMirrored(key)) continue;
+    for (const { key, createIndex } of missing) {
+      if (!required.has(key) || !this.#isMirrored(key)) continue;
       const check = new HiddenKeyCheck(() => [key]);
       check.startListing();
       const denial = await check.findDenial(this.#client, options, String(createIndex));
@@ -197,11 +232,11 @@ class MirroredKeys implements KeyView {
     const countsAsCurrent =
       !this.#isStale || isDeepStrictEqual(snapshot.list(), new KeySnapshot(mirrored).list());
     if (!countsAsCurrent) this.#scheduleRetry();
-    return snapshot;
+    return snapshot.list();
   }
 
-  #listMirroredEntries(): readonly KvPair[] {
-    const entries = [...this.#mirrors.values()].flatMap((mirror) => mirror.list());
+  #listSelected(mirrors: readonly Mirror[]): readonly KvPair[] {
+    const entries = ([] as KvPair[]).concat(...mirrors.map((mirror) => mirror.list()));
     return entries.filter(({ key }) => this.#filter.includes(key));
   }
 
@@ -220,4 +255,17 @@ class MirroredKeys implements KeyView {
     this.error = error;
     this.#options.onError?.(error);
   }
+}
+
+function isLarge(mirror: Mirror): boolean {
+  return mirror.size >= MIN_CONFIRMED_KEYS;
+}
+
+/** Runs checks in turn, so that they need only one connection. */
+async function passesAll(
+  checks: readonly ((signal: AbortSignal) => Promise<boolean>)[],
+  signal: AbortSignal,
+): Promise<boolean> {
+  for (const check of checks) if (!(await check(signal))) return false;
+  return true;
 }

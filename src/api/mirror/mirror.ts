@@ -3,8 +3,9 @@ import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
 import { combineSignals } from "../../lib/util/async/abort.ts";
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { CowTree } from "../../lib/util/collections/cow-tree.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { asJsonObject, asString, type JsonValue } from "../../lib/util/json.ts";
+import { getErrorMessage, ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
+import { asJsonObject, asString, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
 import {
   type ChangeEvent,
   type ChangeFeed,
@@ -22,6 +23,9 @@ import { subscribe } from "./subscription.ts";
 
 /** How long a mirror waits for its first listing if it can start from a file instead. */
 const CACHED_START_TIMEOUT_MS = 5_000;
+
+/** The feed of each mirror, which is not part of the library's interface. */
+const mirrorFeeds = new WeakMap<Mirror, ChangeFeed>();
 
 export interface MirrorOptions
   extends Pick<KeyChangeOptions, "datacenter" | "stale" | "stream" | "previous" | "expiry"> {
@@ -101,8 +105,10 @@ export async function startMirror(
     runCallback(options.onError, error);
   };
   const feedOptions = { ...rest, onError, index: undefined };
-  const feed = createFeed(client, { kind: "kv", name: prefix, getRequiredKeys }, feedOptions);
+  const subject = { kind: "kv", name: prefix, sharesRows: true, getRequiredKeys } as const;
+  const feed = createFeed(client, subject, feedOptions);
   const mirror = new KeyMirror(feed, options, setup);
+  mirrorFeeds.set(mirror, feed);
   if (setup.retriesStart) await mirror.connectInBackground();
   else if (saved) await mirror.connectOrAdopt(saved, isOutage, options.signal);
   else await mirror.connect(options.signal);
@@ -112,6 +118,17 @@ export async function startMirror(
 /** Reports whether a mirror has listed its prefix, and has had no error since it last caught up. */
 export function isMirrorCurrent(mirror: Mirror): boolean {
   return mirror.index !== "" && mirror.error === undefined;
+}
+
+/**
+ * Returns a function that reports whether the store still has the entries that the mirror has now.
+ * It does not read them, and returns false if it cannot tell.
+ */
+export function prepareMirrorCheck(mirror: Mirror): (signal: AbortSignal) => Promise<boolean> {
+  const feed = mirrorFeeds.get(mirror);
+  const position = { index: mirror.index, epoch: mirror.epoch };
+  return async (signal) =>
+    (await feed?.isUnchangedSince(position, signal).catch(ignoreOperationalError)) === true;
 }
 
 /** Yields all entries of a feed, and again whenever they have changed, until `signal` aborts. */
@@ -249,12 +266,18 @@ class KeyMirror implements Mirror {
       this.error = this.#feed.denial;
     }
     if (event.type === "reset") this.#listing = { reason: event.reason, entries: new CowTree() };
-    if (event.type === "list" && this.#listing !== undefined)
-      for (const row of event.entries)
-        addEntry(this.#listing.entries, readNameBytes(row, "Key"), decodeKvPair(row));
+    if (event.type === "list") this.#addToListing(event.entries);
     if (event.type === "synced") this.#finishListing();
     if (event.type === "change") this.#applyChanges(event.changes);
     if (!wasCurrent && isMirrorCurrent(this)) this.#onCurrent?.();
+  }
+
+  #addToListing(rows: readonly JsonValue[]): void {
+    if (this.#listing === undefined) return;
+    const { reason, entries } = this.#listing;
+    // Only the listings of blocking queries share their rows.
+    const decode = reason === "no-stream" ? decodeSharedRow : decodeKvPair;
+    for (const row of rows) addEntry(entries, readNameBytes(row, "Key"), decode(asJsonObject(row)));
   }
 
   #finishListing(): void {
@@ -296,6 +319,8 @@ class KeyMirror implements Mirror {
     this.#cache?.saveSoon(() => ({ index, epoch, entries: entries.valuesUnder("") }));
   }
 }
+
+const decodeSharedRow = memoizeByObject<JsonObject, KvPair>(decodeKvPair);
 
 /** Yields the changes that turn one listing into another, with the deletions first. */
 function* listDifferences(

@@ -37,6 +37,8 @@ export class TemplateFloat {
 /** A map in which a missing key yields Go's zero value. In a plain `Map`, it is an error. */
 export class ZeroValueMap extends Map<string, TemplateValue> {
   readonly zero: TemplateValue;
+  /** Runs before a function of a template modifies the map. */
+  onWrite: (() => void) | undefined;
 
   constructor(zero?: TemplateValue, entries?: Iterable<readonly [string, TemplateValue]>) {
     super(entries);

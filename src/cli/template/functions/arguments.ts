@@ -8,6 +8,7 @@ import {
   type TemplateFunction,
   type TemplateMap,
   type TemplateValue,
+  ZeroValueMap,
 } from "../../../lib/template/values.ts";
 
 export type FunctionTable = Readonly<Record<string, TemplateFunction>>;
@@ -55,6 +56,7 @@ export function toMap(value: TemplateValue): TemplateMap {
 }
 
 export function toWritableMap(value: TemplateValue): Map<string, TemplateValue> {
+  if (value instanceof ZeroValueMap) value.onWrite?.();
   if (value instanceof Map) return value;
   throw createTypeError("a map", value);
 }

@@ -23,35 +23,12 @@ interface Instance extends TemplateStruct {
 
 const NO_ADDRESS = { Address: "", Port: 0 };
 
+/** Each row belongs to one query, and so has one decoder. */
+let decodedRows = new WeakMap<JsonObject, TemplateStruct>();
+
 /** Decodes the instances of a service. Unless `sorts` is false, orders them by node and ID. */
 export function decodeInstances(json: JsonValue, sorts: boolean): readonly Instance[] {
-  const instances = asJsonObjects(json).map((row) => {
-    const node = asJsonObject(row["Node"]);
-    const service = asJsonObject(row["Service"]);
-    const weights = asJsonObject(service["Weights"]);
-    const checks = asJsonObjects(row["Checks"]).map(decodeCheck);
-    const status = aggregateStatus(checks);
-    return {
-      Node: asString(node["Node"]),
-      NodeID: asString(node["ID"]),
-      NodeAddress: asString(node["Address"]),
-      NodeTaggedAddresses: decodeMap(node["TaggedAddresses"], "", asString),
-      NodeMeta: decodeMap(node["Meta"], "", asString),
-      ServiceMeta: decodeMap(service["Meta"], "", asString),
-      Address: asString(service["Address"]) || asString(node["Address"]),
-      ServiceTaggedAddresses: decodeMap(service["TaggedAddresses"], NO_ADDRESS, decodeAddress),
-      ID: asString(service["ID"]),
-      Name: asString(service["Service"]),
-      Tags: decodeTags(service["Tags"]),
-      Checks: Object.assign(checks, { [METHODS]: new Map([["AggregatedStatus", () => status]]) }),
-      Status: status,
-      Port: decodeNumber(service["Port"]),
-      Weights: {
-        Passing: decodeNumber(weights["Passing"]),
-        Warning: decodeNumber(weights["Warning"]),
-      },
-    };
-  });
+  const instances = decodeRows(json, decodeInstance);
   return sorts
     ? instances.sort((a, b) => compare(a.Node, b.Node) || compare(a.ID, b.ID))
     : instances;
@@ -64,7 +41,7 @@ export function decodeServiceNames(json: JsonValue): readonly TemplateStruct[] {
 }
 
 export function decodeNodes(json: JsonValue, sorts: boolean): readonly TemplateStruct[] {
-  const nodes = asJsonObjects(json).map(decodeNode);
+  const nodes = decodeRows(json, decodeNode);
   return sorts ? nodes.sort((a, b) => compare(a.Node, b.Node)) : nodes;
 }
 
@@ -84,6 +61,53 @@ export function decodeNodeDetail(json: JsonValue): TemplateStruct {
     }))
     .sort((a, b) => compare(a.Service, b.Service) || compare(a.ID, b.ID));
   return { Node: decodeNode(asJsonObject(json["Node"])), Services: services };
+}
+
+/** Decodes a list. The rows that it shares with its previous version are not decoded again. */
+function decodeRows<Row extends TemplateStruct>(
+  json: JsonValue,
+  decode: (row: JsonObject) => Row,
+): Row[] {
+  return asJsonObjects(json).map((row) => {
+    const known = decodedRows.get(row);
+    if (known !== undefined) return known as Row;
+    const decoded = decode(row);
+    decodedRows.set(row, decoded);
+    return decoded;
+  });
+}
+
+/** Keeps a template's modification of a row out of the next version of its list. */
+function forgetDecodedRows(): void {
+  decodedRows = new WeakMap();
+}
+
+function decodeInstance(row: JsonObject) {
+  const node = asJsonObject(row["Node"]);
+  const service = asJsonObject(row["Service"]);
+  const weights = asJsonObject(service["Weights"]);
+  const checks = asJsonObjects(row["Checks"]).map(decodeCheck);
+  const status = aggregateStatus(checks);
+  return {
+    Node: asString(node["Node"]),
+    NodeID: asString(node["ID"]),
+    NodeAddress: asString(node["Address"]),
+    NodeTaggedAddresses: decodeMap(node["TaggedAddresses"], "", asString),
+    NodeMeta: decodeMap(node["Meta"], "", asString),
+    ServiceMeta: decodeMap(service["Meta"], "", asString),
+    Address: asString(service["Address"]) || asString(node["Address"]),
+    ServiceTaggedAddresses: decodeMap(service["TaggedAddresses"], NO_ADDRESS, decodeAddress),
+    ID: asString(service["ID"]),
+    Name: asString(service["Service"]),
+    Tags: decodeTags(service["Tags"]),
+    Checks: Object.assign(checks, { [METHODS]: new Map([["AggregatedStatus", () => status]]) }),
+    Status: status,
+    Port: decodeNumber(service["Port"]),
+    Weights: {
+      Passing: decodeNumber(weights["Passing"]),
+      Warning: decodeNumber(weights["Warning"]),
+    },
+  };
 }
 
 function decodeNode(node: JsonObject) {
@@ -152,9 +176,9 @@ function decodeMap(
   zero: TemplateValue,
   decodeValue: (value: Field) => TemplateValue,
 ): ZeroValueMap {
-  if (!isJsonObject(json)) return new NilMap(zero);
-  const map = new ZeroValueMap(zero);
-  for (const [name, value] of Object.entries(json)) map.set(name, decodeValue(value));
+  const map = isJsonObject(json) ? new ZeroValueMap(zero) : new NilMap(zero);
+  map.onWrite = forgetDecodedRows;
+  for (const [name, value] of Object.entries(asJsonObject(json))) map.set(name, decodeValue(value));
   return map;
 }
 

@@ -1,19 +1,19 @@
 import { createMask } from "../mask.ts";
 import { KeySource } from "./key-source.ts";
-import type { QueryContext } from "./queries.ts";
+import type { SharedQueryContext } from "./queries.ts";
 import { QueryWatch } from "./query-watch.ts";
 import { type Obstacle, Rendering } from "./rendering.ts";
 
 /** Watches exactly the inputs that the last rendering has asked for. */
 export class TemplateInputs implements AsyncDisposable {
-  readonly #context: Omit<QueryContext, "signal">;
+  readonly #context: SharedQueryContext;
   readonly #onChange: () => void;
   readonly #watches = new Map<string, QueryWatch>();
   /** By datacenter, where "" is the client's own. */
   readonly #keySources = new Map<string, KeySource>();
   readonly #tasks = new Set<Promise<unknown>>();
 
-  constructor(context: Omit<QueryContext, "signal">, onChange: () => void) {
+  constructor(context: SharedQueryContext, onChange: () => void) {
     this.#context = context;
     this.#onChange = onChange;
   }

@@ -3,6 +3,7 @@ import {
   buildKvUrlPath,
   Client,
   createDenialError,
+  type ListParser,
   type Query as QueryParameters,
   runBlockingQuery,
 } from "../../../api/client/index.ts";
@@ -25,7 +26,12 @@ export interface QueryContext {
   /** Whether a list may lack the rows that ACLs hide, as long as it has others. */
   readonly allowsIncomplete: boolean;
   readonly signal: AbortSignal;
+  /** Holds the previous result of this query. */
+  readonly parser: ListParser | undefined;
 }
+
+/** The part of the context that all queries share. */
+export type SharedQueryContext = Omit<QueryContext, "signal" | "parser">;
 
 export interface QueryResult {
   readonly value: JsonValue;
@@ -72,9 +78,9 @@ export function createCatalogQuery(
   return {
     id: path + JSON.stringify(parameters),
     subject,
-    async read({ client, allowsIncomplete, signal }, index) {
+    async read({ client, allowsIncomplete, signal, parser }, index) {
       const timeoutMs = index === undefined ? READ_TIMEOUT_MS : BLOCKING_TIMEOUT_MS;
-      const result = await runBlockingQuery(client, endpoint, { index, signal, timeoutMs });
+      const result = await runBlockingQuery(client, endpoint, { index, signal, timeoutMs, parser });
       const { value, isFiltered, mayBeHidden } = result;
       // An anonymous caller is not told of hidden rows. With `listed`, the client has asked for the
       // rules instead. Otherwise it helps that a datacenter always has a node and a service.
@@ -105,7 +111,7 @@ export function createPrefixAccessQuery(prefix: string, datacenter: string): Que
     ...listing,
     pollMs: Number.POSITIVE_INFINITY,
     async read(context) {
-      await listing.read(context, undefined);
+      await listing.read({ ...context, parser: undefined }, undefined);
       return { value: null };
     },
   };

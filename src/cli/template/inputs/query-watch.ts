@@ -1,11 +1,11 @@
-import { sleepUnlessAborted } from "../../../api/client/index.ts";
+import { ListParser, sleepUnlessAborted } from "../../../api/client/index.ts";
 import { waitToRetry } from "../../../api/mirror/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { JsonSyntaxError } from "../../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { FileError } from "../../../lib/util/file-error.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
-import type { Query, QueryContext, QueryResult } from "./queries.ts";
+import type { Query, QueryContext, QueryResult, SharedQueryContext } from "./queries.ts";
 
 /** Avoids a busy loop if a query returns the same index without blocking. */
 const UNCHANGED_DELAY_MS = 100;
@@ -21,8 +21,9 @@ export class QueryWatch implements Disposable {
   #decoded: { readonly value: unknown } | undefined;
 
   /** `onChange` runs after each new result or new error, and when an error ends. */
-  constructor(query: Query, context: Omit<QueryContext, "signal">, onChange: () => void) {
-    this.ended = this.#follow(query, { ...context, signal: this.#stop.signal }, onChange);
+  constructor(query: Query, context: SharedQueryContext, onChange: () => void) {
+    const own = { signal: this.#stop.signal, parser: new ListParser() };
+    this.ended = this.#follow(query, { ...context, ...own }, onChange);
   }
 
   get isLoading(): boolean {

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { type KeyView, watchKeys } from "../../../../src/api/mirror/index.ts";
 import { KeyFilter } from "../../../../src/api/mirror/key-filter.ts";
 import { Client } from "../../../../src/index.ts";
+import { forwardTo, startProxy } from "../../../support/agent-proxy.ts";
 import { findClosedPort } from "../../../support/listening.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
@@ -13,6 +15,17 @@ import { agent, json, ROOT, useAclAgent } from "../consul/acl-agent.ts";
 const connect = () => agent.client({ token: ROOT });
 const listValues = (view: KeyView) => view.snapshot?.list().map(({ value }) => String(value));
 const READ_ALL = 'key_prefix "" { policy = "read" }';
+
+/** Enough keys for a view to confirm their mirror instead of reading them. */
+const LARGE = 150;
+
+/** Writes empty keys. */
+async function fillFolder(folder: string, count: number): Promise<void> {
+  const sets = Array.from({ length: count }, (_, at) => ({
+    KV: { Verb: "set", Key: folder + at },
+  }));
+  while (sets.length > 0) await json("PUT txn", sets.splice(0, 50));
+}
 
 async function createToken(Name: string, Rules: string) {
   const { ID } = await json("PUT acl/policy", { Name, Rules });
@@ -43,26 +56,85 @@ describe("a view of several keys [slow]", () => {
   useAclAgent();
 
   for (const options of [{}, { stream: false }, { stale: true }])
-    it(`never shows a part of a transaction, with ${JSON.stringify(options)}`, async () => {
-      using client = connect();
-      const write = (value: number) =>
-        client.transaction(
-          ["one/a", "two/b", "three/c"].map((key) => ({ verb: "set", key, value: `${value}` })),
+    for (const otherKeys of [0, LARGE])
+      it(`never shows a part of a transaction, with ${JSON.stringify(options)} and ${otherKeys} other keys`, async () => {
+        using client = connect();
+        const write = (value: number) =>
+          client.transaction(
+            ["one/a", "two/b", "three/c"].map((key) => ({ verb: "set", key, value: `${value}` })),
+          );
+        await write(0);
+        await fillFolder("three/", otherKeys);
+        const seen: unknown[][] = [];
+        let view: KeyView | undefined;
+        const onChange = () => view && seen.push(listValues(view)?.filter(Boolean) ?? []);
+        const selection = { keys: ["one/a", "two/b"], folders: ["three/"] };
+        await using started = await watchKeys(client, selection, { ...options, onChange });
+        view = started;
+        for (let value = 1; value <= 60; value++) await write(value);
+        await until("the last write arrives", () => seen.at(-1)?.[0] === "60");
+        assert.deepEqual(
+          seen.filter((values) => values.length !== 3 || new Set(values).size > 1),
+          [],
         );
-      await write(0);
-      const seen: unknown[][] = [];
-      let view: KeyView | undefined;
-      const onChange = () => view && seen.push(listValues(view) ?? []);
-      const selection = { keys: ["one/a", "two/b"], folders: ["three/"] };
-      await using started = await watchKeys(client, selection, { ...options, onChange });
-      view = started;
-      for (let value = 1; value <= 60; value++) await write(value);
-      await until("the last write arrives", () => seen.at(-1)?.[0] === "60");
-      assert.deepEqual(
-        seen.filter((values) => values.length !== 3 || new Set(values).size > 1),
-        [],
-      );
+        await json("DELETE kv/three/?recurse");
+      });
+
+  for (const stream of [true, false]) {
+    it(`reads no large prefix in a transaction, with stream: ${stream}`, async (t) => {
+      using client = connect();
+      await fillFolder("large/", LARGE);
+      const requests = t.mock.method(client, "ask");
+      const selection = { keys: ["small"], folders: ["large/"] };
+      await using view = await watchKeys(client, selection, { stream });
+      for (const key of ["small", "large/7", "small"]) {
+        const value = randomUUID();
+        await json(`PUT kv/${key}`, value);
+        await until("the key arrives", () => view.snapshot?.get(key)?.value.includes(value));
+      }
+      await json("DELETE kv/large/7");
+      await until("the deletion arrives", () => view.snapshot?.list().length === LARGE);
+      const bodies = new Set(requests.mock.calls.map((call) => call.arguments[2]?.body));
+      assert.deepEqual([...bodies], ['[{"KV":{"Verb":"get-tree","Key":"small"}}]']);
     });
+
+    for (const event of ["transaction", "restore"])
+      it(`does not use a large mirror that has missed a ${event}, with stream: ${stream}`, async (t) => {
+        using root = connect();
+        const write = (value: string) =>
+          root.transaction(["late/a", "prompt"].map((key) => ({ verb: "set", key, value })));
+        await fillFolder("late/", LARGE);
+        await write("saved");
+        const { body: saved } = await root.ask("GET", "/v1/snapshot");
+        await write("old");
+        const forward = forwardTo(agent);
+        let isLate = false;
+        let hasStream = false;
+        const proxy = await startProxy(t, (request, response) => {
+          const { url = "" } = request;
+          const isStream = url.includes("changes/kv/late/");
+          if (url.includes("recurse") ? url.includes("late/") : isStream && !hasStream) {
+            const send = response.write.bind(response);
+            t.mock.method(response, "write", (chunk: Buffer) => isLate || send(chunk));
+            const end = response.end.bind(response);
+            t.mock.method(response, "end", (chunk: Buffer) => (isLate ? response : end(chunk)));
+          }
+          hasStream ||= isStream;
+          forward(request, response);
+        });
+        using client = new Client({ address: proxy.address, token: ROOT });
+        const selection = { keys: ["prompt"], folders: ["late/"] };
+        await using view = await watchKeys(client, selection, { stream });
+        isLate = true;
+        await (event === "restore"
+          ? root.ask("PUT", "/v1/snapshot", { body: saved })
+          : write("saved"));
+        await until("the change arrives", () =>
+          view.snapshot?.get("prompt")?.value.includes("saved"),
+        );
+        assert.equal(String(view.snapshot?.get("late/a")?.value), "saved");
+      });
+  }
 
   it("follows more keys than a client has streams", async () => {
     using client = connect();

@@ -96,8 +96,8 @@ export const UNUSED_HEARTBEAT_TIMEOUT_MS = 5_000;
 /** Maximum number of servers in the address book. A cluster has a few dozen at most. */
 export const MAX_ADDRESS_BOOK_ENTRIES = 256;
 /**
- * Maximum number of open connections, including those that have not completed the handshake. Each
- * client agent uses only one connection.
+ * Maximum number of open connections, including those that have not completed the handshake. A
+ * client agent has at most one to each server. Other servers may exceed the limit.
  */
 export const MAX_RPC_CONNECTIONS = 8_192;
 /**

@@ -508,8 +508,11 @@ export class RpcTransport implements AsyncDisposable {
       this.#protocolErrors.report(connection.remote, "rpc_max_conns_per_client exceeded");
       this.onRefusal?.(`${connection.remote} exceeds limits.rpc_max_conns_per_client`);
       link.fail(new KvorumError("unavailable", "Too many connections from this client"));
-    } else if (isFull || this.#scope.closed)
-      link.fail(new KvorumError("unavailable", "Too many connections"));
+    } else if (isFull) {
+      const reason = `This server has its maximum of ${limits.MAX_RPC_CONNECTIONS} connections`;
+      this.#protocolErrors.report(connection.remote, reason);
+      link.fail(new KvorumError("unavailable", reason));
+    } else if (this.#scope.closed) link.fail(new KvorumError("unavailable", "Server is closing"));
     return link.handlers;
   }
 

@@ -177,6 +177,30 @@ describe("a server with waiting handshakes", () => {
   });
 });
 
+describe("a server with its maximum of connections", () => {
+  it("refuses another client, but accepts a server [slow]", async () => {
+    await using scope = new Scope();
+    let accept: (connection: Connection) => unknown = () => undefined;
+    const network = new RealNetwork();
+    network.listen = async (address, onConnection) => {
+      accept = onConnection;
+      return { address, [Symbol.asyncDispose]: async () => undefined };
+    };
+    const server = await startAgent(scope, 1, "10.0.0.1:8300", { network });
+    server.located(testNodeId(2), "10.0.0.2:8300");
+    const isRefused = (remote: string): boolean => {
+      let isDestroyed = false;
+      const destroy = (): void => void (isDestroyed = true);
+      accept({ remote, destroy } as Connection);
+      return isDestroyed;
+    };
+    for (let port = 1; port <= limits.MAX_RPC_CONNECTIONS; port++)
+      assert.equal(isRefused(`10.0.0.20:${port}`), false);
+    assert.equal(isRefused("10.0.0.21:1"), true);
+    assert.equal(isRefused("10.0.0.2:1"), false);
+  });
+});
+
 describe("a client whose dial has failed", () => {
   async function failToDial(scope: Scope, members: number) {
     const clock = new ManualClock();

@@ -190,7 +190,9 @@ describe("a server with its maximum of connections", () => {
     server.located(testNodeId(2), "10.0.0.2:8300");
     const isRefused = (remote: string): boolean => {
       let isDestroyed = false;
-      const destroy = (): void => void (isDestroyed = true);
+      const destroy = (): void => {
+        isDestroyed = true;
+      };
       accept({ remote, destroy } as Connection);
       return isDestroyed;
     };

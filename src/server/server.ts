@@ -158,7 +158,10 @@ export function createServer(options: ServerOptions): Server {
     await Promise.all([drainer.drain(), rpc.drainStreams()]);
   });
   const backends = createServerBackends(context, dispatcher, drainer);
-  rpc.isInContact = () => context.raft.isInContact();
+  rpc.heartbeatSource = {
+    isInContact: () => context.raft.isInContact(),
+    reportOnTracker: (tracker) => context.answers.reportUnchanged(tracker),
+  };
   rpc.serve(backends.cluster, backends.getExternal);
   scope.use(new PeerDialer(context, options.joins));
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));

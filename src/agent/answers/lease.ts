@@ -8,10 +8,18 @@ import {
   type Invalidations,
   type RpcBackend,
   type StreamPosition,
+  type TrackerFollower,
 } from "../../model/index.ts";
 
 /** A lookup renews a lease of this age in the background, so that the next need not wait. */
 const RENEW_AFTER_MS = 700;
+/** Heartbeats cost a server less than renewals if lookups follow each other within this time. */
+const FREQUENT_LOOKUP_MS = 5_000;
+/**
+ * The agent counts a millisecond of the server's clock as this much of its own, in case that clock
+ * is faster. The lease thus ages slowly in spite of heartbeats, and is renewed every minute or two.
+ */
+const MIN_CLOCK_RATE_RATIO = 0.998;
 /** The longest pause between renewals that fail. */
 const MAX_RETRY_DELAY_MS = 30_000;
 /** An agent without lookups for this long gives up its tracker. */
@@ -24,7 +32,7 @@ export interface CatalogFloor {
 }
 
 export interface AnswerLeaseOptions {
-  readonly backend: Pick<RpcBackend, "call">;
+  readonly backend: Pick<RpcBackend, "call"> & Partial<TrackerFollower>;
   readonly clock: Clock;
   readonly floor: CatalogFloor;
 }
@@ -38,8 +46,8 @@ interface LeaseListener {
 
 /**
  * Receives a server's invalidations, and knows whether any may be missing. A long poll delivers them
- * at once. Only a renewal proves that none was lost, and only lookups cause renewals, so an agent
- * without lookups costs its server nothing.
+ * at once. Only a renewal or a report in a heartbeat proves that none was lost. Only lookups cause
+ * those, so an agent without lookups costs its server nothing.
  */
 export class AnswerLease implements Disposable {
   readonly #options: AnswerLeaseOptions;
@@ -47,9 +55,11 @@ export class AnswerLease implements Disposable {
   #tracker = "";
   #sequence = 0;
   #position: StreamPosition = { index: 0 };
-  /** When the last successful renewal was sent, and how far its server was behind the leader. */
+  /** A time before the server last vouched for the answers, and how far it was behind the leader. */
   #confirmedAt = Number.NEGATIVE_INFINITY;
   #lastContactMs = 0;
+  /** The server's own time of that confirmation, if its heartbeats can follow it up. */
+  #confirmedServerTime: number | undefined;
   #isRevoked = true;
   /** The number of the agent's own changes, and of those that the floor covers. */
   #changes = 0;
@@ -85,7 +95,11 @@ export class AnswerLease implements Disposable {
   /** Reports whether the tracked answers may be served, and renews the lease if that is due. */
   check(now: number): boolean {
     this.#usedAt = now;
-    const isValid = this.#isValid(now);
+    let isValid = this.#isValid(now);
+    if (!isValid || now >= this.#nextRenewalAt) {
+      this.#applyHeartbeat(now);
+      isValid = this.#isValid(now);
+    }
     if ((isValid || this.#isFailing) && now >= this.#nextRenewalAt) void this.#renew();
     return isValid;
   }
@@ -123,6 +137,28 @@ export class AnswerLease implements Disposable {
   #isValid(now: number): boolean {
     if (this.#isRevoked || this.hasUncoveredChange) return false;
     return now - this.#confirmedAt < ANSWER_LEASE_MS && this.#reaches(this.#options.floor.get());
+  }
+
+  /** Extends the lease if the server has vouched for the answers in a heartbeat since. */
+  #applyHeartbeat(now: number): void {
+    const since = this.#confirmedServerTime;
+    if (since === undefined || this.#isRevoked || this.#isFailing) return;
+    if (now - this.#confirmedAt >= FREQUENT_LOOKUP_MS) return;
+    const heartbeat = this.#options.backend.followTracker?.(this.#tracker);
+    if (heartbeat === undefined || heartbeat.serverTime <= since) return;
+    const [tracker, index, epoch, lastContactMs] = heartbeat.report;
+    if (tracker !== this.#tracker) return;
+    // The time of arrival alone would hide a delay.
+    const sentAt = this.#confirmedAt + (heartbeat.serverTime - since) * MIN_CLOCK_RATE_RATIO;
+    this.#confirmedAt = Math.min(sentAt, heartbeat.receivedAt);
+    this.#confirmedServerTime = heartbeat.serverTime;
+    this.#lastContactMs = lastContactMs;
+    this.#nextRenewalAt = this.#confirmedAt + RENEW_AFTER_MS;
+    this.#advanceTo({ index, epoch: epoch || undefined });
+  }
+
+  #advanceTo(position: StreamPosition): void {
+    if (!this.#reaches(position)) this.#position = position;
   }
 
   #reaches({ index, epoch }: StreamPosition): boolean {
@@ -176,6 +212,7 @@ export class AnswerLease implements Disposable {
     this.#isRevoked = !response.isCurrent;
     if (response.isCurrent) {
       this.#confirmedAt = sentAt;
+      this.#confirmedServerTime = response.serverTime;
       this.#lastContactMs = response.lastContactMs;
     }
     if (this.#cancelWait === undefined) runInBackground(this.#receive(), crashOnBug);
@@ -210,7 +247,7 @@ export class AnswerLease implements Disposable {
     if (sequence < this.#sequence) return;
     if (sequence > this.#sequence) for (const id of ids) this.#listener.invalidate(id);
     this.#sequence = sequence;
-    if (!this.#reaches(position)) this.#position = position;
+    this.#advanceTo(position);
   }
 
   /** Replaces the tracker, which ends the tracking of all answers. */

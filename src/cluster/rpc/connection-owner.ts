@@ -3,6 +3,7 @@ import type { NodeId } from "../../lib/util/ids.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import type { DeadlineScheduler } from "./deadlines.ts";
 import type { ConnectionPurpose, HelloMessage } from "./hello.ts";
+import type { HeartbeatSource } from "./liveness.ts";
 import type { RpcMetrics } from "./metrics.ts";
 import type { RpcAdmission, RpcTlsConfig } from "./security.ts";
 
@@ -21,8 +22,8 @@ export interface RpcConnectionOwner<L> {
    */
   handler(link: L): RpcBackend | undefined;
   isDraining(): boolean;
-  /** Reports whether this agent is a server that is in contact with its leader. */
-  isInContact(): boolean;
+  /** Returns `undefined` unless this agent is a server that has started. */
+  getHeartbeatSource(): HeartbeatSource | undefined;
   /** Returns the reason to reject the peer, or `undefined` to accept it. */
   refuse(hello: HelloMessage, link: L): string | undefined;
   sign(request: unknown, caller: TlsPeer | undefined): Promise<unknown>;

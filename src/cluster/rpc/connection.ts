@@ -74,6 +74,7 @@ export class RpcConnection {
   /** The dial target, or `undefined` for an incoming connection. */
   readonly dialed: DialTarget | undefined;
   readonly remote: string;
+  readonly heartbeats: HeartbeatReceiver;
   /** Whether the peer has said that it is stopping because of its disk. */
   hasPeerDiskFailed = false;
   readonly #host: RpcConnectionOwner<RpcConnection>;
@@ -86,7 +87,6 @@ export class RpcConnection {
   readonly #retirement: ConnectionDrainer;
   readonly #replies = new ReplyReader();
   readonly #heartbeatSender: HeartbeatSender;
-  readonly #heartbeatReceiver: HeartbeatReceiver;
   readonly #helloDeadline: Deadline;
   #silence: SilenceMonitor | undefined;
   #hello: HelloMessage | undefined;
@@ -139,9 +139,10 @@ export class RpcConnection {
     });
     this.#frameTargets = { calls: this.#calls, serving: this.#serving };
     const liveness = { clock: host.clock, deadlines: host.deadlines, outbox: this.#outbox };
-    const isServing = (): boolean => this.#restriction === undefined && host.isInContact();
-    this.#heartbeatSender = new HeartbeatSender(liveness, isServing);
-    this.#heartbeatReceiver = new HeartbeatReceiver(liveness);
+    this.#heartbeatSender = new HeartbeatSender(liveness, () =>
+      this.#restriction === undefined ? host.getHeartbeatSource() : undefined,
+    );
+    this.heartbeats = new HeartbeatReceiver(liveness);
     this.#helloDeadline = host.deadlines.add(host.helloTimeoutMs, () =>
       this.fail(new KvorumError("unavailable", "Handshake timed out")),
     );
@@ -235,11 +236,6 @@ export class RpcConnection {
 
   measureLink(): LinkQuality | undefined {
     return this.#connection.measureLink?.(this.#host.clock.now());
-  }
-
-  /** See `HeartbeatReceiver.follow`. */
-  followHeartbeats(onContactLost: () => void): number {
-    return this.#heartbeatReceiver.follow(onContactLost);
   }
 
   announceDiskFailure(): void {
@@ -529,9 +525,9 @@ export class RpcConnection {
   #onControlFrame(kind: number, body: unknown): void {
     const fields = expectFrameArray(body);
     if (kind === FRAME_KIND.ping) this.#outbox.urgent(FRAME_KIND.pong, encodeMsgpack([]));
-    else if (kind === FRAME_KIND.heartbeat) this.#heartbeatReceiver.receive(fields[0]);
-    else if (kind === FRAME_KIND.contactLost) this.#heartbeatReceiver.handleContactLost();
-    else if (kind === FRAME_KIND.startHeartbeats) this.#heartbeatSender.start();
+    else if (kind === FRAME_KIND.heartbeat) this.heartbeats.receive(fields);
+    else if (kind === FRAME_KIND.contactLost) this.heartbeats.handleContactLost();
+    else if (kind === FRAME_KIND.startHeartbeats) this.#heartbeatSender.start(fields);
     else if (kind === FRAME_KIND.stopHeartbeats) this.#heartbeatSender.stop();
     else if (kind === FRAME_KIND.book) this.#onAddressBook(fields);
     else if (kind === FRAME_KIND.retire) this.#retirement.onPeerRetire();

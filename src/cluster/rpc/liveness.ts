@@ -2,6 +2,7 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import type { TrackerFollower, TrackerHeartbeat, TrackerReport } from "../../model/index.ts";
 import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
 import { FRAME_KIND } from "./frames.ts";
 import {
@@ -67,19 +68,29 @@ export class SilenceMonitor implements Disposable {
   };
 }
 
+/** What a server says in its heartbeats. */
+export interface HeartbeatSource {
+  /** Reports whether the server is in contact with its leader. */
+  isInContact(): boolean;
+  reportOnTracker(tracker: string): TrackerReport | undefined;
+}
+
 /** Sends a server's heartbeats on one connection, while the peer wants them. */
 export class HeartbeatSender {
   readonly #options: LivenessOptions;
-  readonly #isInContact: () => boolean;
+  readonly #getSource: () => HeartbeatSource | undefined;
   #next: Deadline | undefined;
+  #tracker = "";
   #wasInContact = false;
 
-  constructor(options: LivenessOptions, isInContact: () => boolean) {
+  constructor(options: LivenessOptions, getSource: () => HeartbeatSource | undefined) {
     this.#options = options;
-    this.#isInContact = isInContact;
+    this.#getSource = getSource;
   }
 
-  start(): void {
+  /** Handles a `startHeartbeats` frame, which may also replace the tracker of a subscription. */
+  start([tracker]: readonly unknown[]): void {
+    this.#tracker = typeof tracker === "string" ? tracker : "";
     if (this.#next === undefined) this.#send();
   }
 
@@ -91,20 +102,26 @@ export class HeartbeatSender {
   readonly #send = (): void => {
     const { clock, deadlines, outbox } = this.#options;
     this.#next = deadlines.addAtNextPeriod(SERVER_HEARTBEAT_INTERVAL_MS, this.#send);
-    const isInContact = this.#isInContact();
-    if (isInContact) outbox.urgent(FRAME_KIND.heartbeat, encodeMsgpack([Math.floor(clock.now())]));
-    else if (this.#wasInContact) outbox.urgent(FRAME_KIND.contactLost, NO_FIELDS);
+    const source = this.#getSource();
+    const isInContact = source?.isInContact() === true;
+    if (isInContact) {
+      const time = Math.floor(clock.now());
+      const report = this.#tracker === "" ? undefined : source.reportOnTracker(this.#tracker);
+      outbox.urgent(FRAME_KIND.heartbeat, encodeMsgpack(report ? [time, report] : [time]));
+    } else if (this.#wasInContact) outbox.urgent(FRAME_KIND.contactLost, NO_FIELDS);
     this.#wasInContact = isInContact;
   };
 }
 
-/** Subscribes to a server's heartbeats for as long as a caller asks about them. */
-export class HeartbeatReceiver {
+/** Subscribes to a server's heartbeats for as long as a caller asks about them every few seconds. */
+export class HeartbeatReceiver implements TrackerFollower {
   readonly #options: LivenessOptions;
   /** The server's time in the last heartbeat, and when that would have arrived without a delay. */
   #last: { readonly serverTime: number; readonly dueAt: number } | undefined;
-  /** When a caller last asked, or `undefined` without a subscription. */
-  #askedAt: number | undefined;
+  #lastReport: TrackerHeartbeat | undefined;
+  /** The tracker that the subscription names, which may be empty, or `undefined` without one. */
+  #tracker: string | undefined;
+  #askedAt = 0;
   #onContactLost: (() => void) | undefined;
 
   constructor(options: LivenessOptions) {
@@ -112,23 +129,27 @@ export class HeartbeatReceiver {
   }
 
   /**
-   * Starts or extends the subscription, and returns the time of the last heartbeat. One that took
-   * longer than its predecessors counts as that much older. The latest `onContactLost` is called if
-   * the server reports that it has lost contact with its leader.
+   * Returns the time of the last heartbeat. One that took longer than its predecessors counts as
+   * that much older. The latest `onContactLost` is called if the server reports that it has lost
+   * contact with its leader.
    */
-  follow(onContactLost: () => void): number {
-    const { clock, outbox } = this.#options;
-    if (this.#askedAt === undefined) outbox.urgent(FRAME_KIND.startHeartbeats, NO_FIELDS);
-    this.#askedAt = clock.now();
+  follow(onContactLost: () => void): number | undefined {
+    this.#subscribe(this.#tracker ?? "");
     this.#onContactLost = onContactLost;
-    return this.#last?.dueAt ?? Number.NEGATIVE_INFINITY;
+    return this.#last?.dueAt;
+  }
+
+  followTracker(tracker: string): TrackerHeartbeat | undefined {
+    this.#subscribe(tracker);
+    return this.#lastReport;
   }
 
   handleContactLost(): void {
     this.#onContactLost?.();
   }
 
-  receive(serverTime: unknown): void {
+  /** Handles a `heartbeat` frame. Throws an error with code `corrupt` if it has no time. */
+  receive([serverTime, report]: readonly unknown[]): void {
     if (typeof serverTime !== "number" || !Number.isFinite(serverTime))
       throw new KvorumError("corrupt", "Cannot read heartbeat: it has no time");
     const { clock, outbox } = this.#options;
@@ -136,8 +157,23 @@ export class HeartbeatReceiver {
     const last = this.#last ?? { serverTime, dueAt: now };
     const expectedAt = last.dueAt + (serverTime - last.serverTime) * (1 + MAX_CLOCK_DRIFT_RATIO);
     this.#last = { serverTime, dueAt: Math.min(now, expectedAt) };
-    if (this.#askedAt === undefined || now - this.#askedAt < UNUSED_HEARTBEAT_TIMEOUT_MS) return;
-    this.#askedAt = undefined;
+    // The report's fields are not validated, because responses from servers are trusted.
+    if (Array.isArray(report))
+      this.#lastReport = {
+        report: report as unknown as TrackerReport,
+        serverTime,
+        receivedAt: now,
+      };
+    if (this.#tracker === undefined || now - this.#askedAt < UNUSED_HEARTBEAT_TIMEOUT_MS) return;
+    this.#tracker = undefined;
     outbox.urgent(FRAME_KIND.stopHeartbeats, NO_FIELDS);
+  }
+
+  #subscribe(tracker: string): void {
+    const { clock, outbox } = this.#options;
+    if (tracker !== this.#tracker)
+      outbox.urgent(FRAME_KIND.startHeartbeats, encodeMsgpack([tracker]));
+    this.#tracker = tracker;
+    this.#askedAt = clock.now();
   }
 }

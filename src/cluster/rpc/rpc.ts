@@ -38,6 +38,7 @@ import { HandshakePacer } from "./handshake-pacer.ts";
 import { type ConnectionPurpose, type HelloMessage, validatePeerHello } from "./hello.ts";
 import * as limits from "./limits.ts";
 import { PROTOCOL_ERROR_LOG_INTERVAL_MS, PROTOCOL_ERROR_LOG_MAX_HOSTS } from "./limits.ts";
+import type { HeartbeatReceiver, HeartbeatSource } from "./liveness.ts";
 import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
 import type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
 import { describeOutdatedAgent, OutdatedServers } from "./outdated-servers.ts";
@@ -71,8 +72,8 @@ export class RpcTransport implements AsyncDisposable {
   readonly outdatedServers: OutdatedServers;
   /** Called when the limit for one host refuses a connection. */
   onRefusal: ((detail: string) => void) | undefined;
-  /** A server sends heartbeats only while this reports contact with its leader. */
-  isInContact: () => boolean = () => false;
+  /** Set by a server, which sends no heartbeats until then. */
+  heartbeatSource: HeartbeatSource | undefined;
   readonly #options: RpcOptions;
   readonly #scope = new Scope();
   readonly #logger: Logger;
@@ -142,7 +143,7 @@ export class RpcTransport implements AsyncDisposable {
       self: (purpose) => ({ ...this.self, purpose }),
       handler: (link) => this.#getHandler(link),
       isDraining: () => this.#isDraining,
-      isInContact: () => this.isInContact(),
+      getHeartbeatSource: () => this.heartbeatSource,
       refuse: (hello, link) => this.#validatePeer(hello, link),
       sign: async (request, caller) => this.#signer(decodeSigningRequest(request), caller),
       opened: (link, hello) => this.#opened(link, hello),
@@ -334,14 +335,9 @@ export class RpcTransport implements AsyncDisposable {
     return (await gatherPages(method, response as object)) as MethodResponse<M>;
   }
 
-  /**
-   * Returns the time of a server's last heartbeat, or negative infinity if it has sent none. It
-   * sends heartbeats on an open connection for as long as this is called every few seconds. See
-   * `HeartbeatReceiver.follow`.
-   */
-  followHeartbeats(address: string, datacenter: string, onContactLost: () => void): number {
-    const link = this.#links.find(address, this.#getPurpose(datacenter));
-    return link?.followHeartbeats(onContactLost) ?? Number.NEGATIVE_INFINITY;
+  /** Returns the receiver of a server's heartbeats, if a connection to it is open. */
+  findHeartbeats(address: string, datacenter: string): HeartbeatReceiver | undefined {
+    return this.#links.find(address, this.#getPurpose(datacenter))?.heartbeats;
   }
 
   async saveSnapshot(

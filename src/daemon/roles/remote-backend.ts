@@ -12,6 +12,8 @@ import {
   RPC_TIMEOUT_MS,
   type RpcBackend,
   type StreamingRpcMethods,
+  type TrackerFollower,
+  type TrackerHeartbeat,
   WAIT_TIMEOUT_FACTOR,
 } from "../../model/index.ts";
 import { ReadFloor, type ReadFloors } from "../../server/index.ts";
@@ -64,7 +66,7 @@ interface RetryPolicy {
  * an unknown outcome is retried only if it is idempotent; `repeatWrites` repeats the others. As in
  * Consul, server errors are prefixed with `rpc error making call: `.
  */
-export class RemoteBackend implements RpcBackend {
+export class RemoteBackend implements RpcBackend, TrackerFollower {
   readonly #options: RemoteBackendOptions;
   readonly #stalls: StallDetector;
   readonly #floor: ReadFloor;
@@ -125,6 +127,14 @@ export class RemoteBackend implements RpcBackend {
         if (id !== undefined) this.#stalls.end(id);
       }
     });
+  }
+
+  followTracker(tracker: string): TrackerHeartbeat | undefined {
+    const { rpc, servers, datacenter, platform } = this.#options;
+    // Kept answers should come from a near server too, although they need no calls.
+    this.#near.recordCall(platform.clock.now());
+    const server = servers.first;
+    return server && rpc.findHeartbeats(server.address, datacenter)?.followTracker(tracker);
   }
 
   /** Returns to the first server of the original order, unless it is silent or has no leader. */

@@ -24,6 +24,35 @@ export interface Invalidations {
   /** Whether the server's replica is complete, and in contact with a leader. */
   readonly isCurrent: boolean;
   readonly lastContactMs: number;
+  /** The server's monotonic time, if it can report on the tracker in its heartbeats. */
+  readonly serverTime?: number;
+}
+
+/**
+ * What a heartbeat says about a tracker. A server sends it only if a renewal would find the server
+ * current, and no invalidation that the agent has not acknowledged.
+ */
+export type TrackerReport = readonly [
+  tracker: string,
+  index: number,
+  epoch: string,
+  lastContactMs: number,
+];
+
+export interface TrackerHeartbeat {
+  readonly report: TrackerReport;
+  /** When the heartbeat was sent, on the server's clock, and when it arrived, on the agent's. */
+  readonly serverTime: number;
+  readonly receivedAt: number;
+}
+
+/** A backend whose servers report on trackers in their heartbeats. */
+export interface TrackerFollower {
+  /**
+   * Asks the server to which calls go to report on a tracker for the next seconds. Returns its last
+   * report, which may be old or concern another tracker.
+   */
+  followTracker(tracker: string): TrackerHeartbeat | undefined;
 }
 
 const TRACKER_CALL = { ...LOCAL_READ, rateLimits: "none" } as const;

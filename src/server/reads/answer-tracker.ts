@@ -62,6 +62,10 @@ export class AnswerTracker {
     return this.#isClosed;
   }
 
+  get hasPending(): boolean {
+    return this.#pending.size > 0;
+  }
+
   /** Tracks a read of this tick that was made with `secrets`. Returns false if that is impossible. */
   track(id: number, watchSet: WatchSet, secrets: readonly string[]): boolean {
     this.checkTokens();

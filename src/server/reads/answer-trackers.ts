@@ -8,6 +8,7 @@ import {
   type Invalidations,
   type MethodRequest,
   type ReadOptions,
+  type TrackerReport,
 } from "../../model/index.ts";
 import { getPermissionsVersion } from "../access/grants.ts";
 import type { CancelCallbackRegistrar } from "../cancel.ts";
@@ -83,6 +84,16 @@ export class AnswerTrackers implements Disposable {
     return this.#report(tracker, 0);
   }
 
+  /** Returns the report for a heartbeat, or `undefined` if the agent must renew its lease. */
+  reportUnchanged(name: string): TrackerReport | undefined {
+    const tracker = this.#trackers.get(name);
+    if (!this.#catchUp(tracker) || tracker.hasPending) return undefined;
+    const { state, getCondition } = this.#options;
+    const condition = getCondition();
+    if (!this.#isCurrent(condition)) return undefined;
+    return [name, state.lastIndex, state.epoch, condition.lastContactMs];
+  }
+
   [Symbol.dispose](): void {
     for (const tracker of this.#trackers.values()) tracker.close();
     this.#aclWatch?.[Symbol.dispose]();
@@ -91,14 +102,23 @@ export class AnswerTrackers implements Disposable {
 
   /** Returns all invalidations up to the present state, or `undefined` if the tracker is closed. */
   #report(tracker: AnswerTracker | undefined, floorIndex: number): Invalidations | undefined {
+    return this.#catchUp(tracker) ? this.#describe(tracker, floorIndex) : undefined;
+  }
+
+  /** Invalidates all that has changed up to the present state. Returns whether the tracker is open. */
+  #catchUp(tracker: AnswerTracker | undefined): tracker is AnswerTracker {
     // The state can be ahead of its watchers between two entries of a batch.
     this.#options.state.hub.flush();
     tracker?.checkTokens();
-    return tracker?.isClosed === false ? this.#describe(tracker, floorIndex) : undefined;
+    return tracker?.isClosed === false;
+  }
+
+  #isCurrent(condition: ServerCondition): boolean {
+    return condition.replica === "complete" && this.#options.raft.isInContact();
   }
 
   #describe(tracker: AnswerTracker, floorIndex: number): Invalidations {
-    const { raft, state } = this.#options;
+    const { platform, state } = this.#options;
     const condition = this.#options.getCondition();
     const { sequence, ids } = tracker.listPending();
     // A floor can be the index of one of Raft's own entries, which the state does not count.
@@ -108,8 +128,9 @@ export class AnswerTrackers implements Disposable {
       sequence,
       ids,
       position: { index, epoch: state.epoch || undefined },
-      isCurrent: condition.replica === "complete" && raft.isInContact(),
+      isCurrent: this.#isCurrent(condition),
       lastContactMs: condition.lastContactMs,
+      serverTime: Math.ceil(platform.clock.now()),
     };
   }
 

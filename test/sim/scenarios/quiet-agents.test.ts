@@ -60,7 +60,7 @@ function runWithWatch(script: (cluster: QuietCluster) => Promise<void>): Promise
   );
 }
 
-describe("a client agent that only holds watches [slow]", () => {
+describe("a client agent that holds watches [slow]", () => {
   it("does not probe its server", () =>
     runWithWatch(async ({ world, countCalls }) => {
       const before = countCalls();
@@ -68,6 +68,23 @@ describe("a client agent that only holds watches [slow]", () => {
       // Probes would add 66 to the servers' own calls, of which autopilot makes 30.
       const calls = countCalls() - before;
       assert.ok(calls < 66, `${calls} calls`);
+    }));
+
+  it("does not renew the lease of an answer that it serves every second", () =>
+    runWithWatch(async ({ world, countCalls }) => {
+      const lookUpFor = async (seconds: number): Promise<void> => {
+        for (let second = 0; second < seconds; second++, await world.scheduler.sleep(1_000))
+          assert.equal(
+            (await world.getAgent(3).http("GET", "/v1/catalog/nodes?stale")).status,
+            200,
+          );
+      };
+      await lookUpFor(5);
+      const before = countCalls();
+      await lookUpFor(30);
+      // Renewals would add 30.
+      const calls = countCalls() - before;
+      assert.ok(calls < 55, `${calls} calls`);
     }));
 
   const freeze = async (world: AgentWorld, server: SimAgent): Promise<void> =>

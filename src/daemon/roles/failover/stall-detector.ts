@@ -142,7 +142,8 @@ export class StallDetector {
   /** Probes a server unless its heartbeats vouch for it. Returns the delay until the next check. */
   #checkHeartbeats(server: KnownServer, now: number): number {
     const { rpc, servers, datacenter } = this.#options;
-    const heartbeatAt = rpc.followHeartbeats(server.address, datacenter, () => this.check(server));
+    const heartbeats = rpc.findHeartbeats(server.address, datacenter);
+    const heartbeatAt = heartbeats?.follow(() => this.check(server)) ?? Number.NEGATIVE_INFINITY;
     const leftMs = heartbeatAt + MAX_HEARTBEAT_AGE_MS - now;
     // Only a probe ends a suspicion.
     const isSuspect = this.#stalls.has(server.name) || servers.getHealth(server) !== "healthy";

@@ -10,8 +10,12 @@ import {
   MAX_SMALL_LOOKUP_ROWS,
   type Question,
   type StreamPosition,
+  type TrackerHeartbeat,
 } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
+
+/** The difference between the clocks of the server and the agent. */
+const SERVER_CLOCK_OFFSET_MS = 70_000;
 
 /** A store, and a server whose only answer is its index. */
 class Site {
@@ -25,6 +29,7 @@ class Site {
   renewalError: KvorumError | undefined;
   /** Delays the responses to fetches. */
   gate: Promise<void> | undefined;
+  heartbeat: TrackerHeartbeat | undefined;
   readonly #tracked = new Set<number>();
   #pending: number[] = [];
   #endWait = () => {};
@@ -33,7 +38,10 @@ class Site {
     isServer: false,
     isOutage: () => false,
     servers: {
-      backend: { call: (method, request) => this.#call(method, request as never) as never },
+      backend: {
+        call: (method, request) => this.#call(method, request as never) as never,
+        followTracker: () => this.heartbeat,
+      },
       floor: {
         get: () => this.floor,
         raise: async (fetchPosition) => {
@@ -72,6 +80,13 @@ class Site {
     await setImmediate();
   }
 
+  /** Delivers a heartbeat that vouches for a tracker, and was sent `delayMs` ago. */
+  sendHeartbeat({ tracker = this.tracker, delayMs = 0 } = {}): void {
+    const receivedAt = this.clock.now();
+    const serverTime = SERVER_CLOCK_OFFSET_MS + receivedAt - delayMs;
+    this.heartbeat = { report: [tracker, this.index, "", 0], serverTime, receivedAt };
+  }
+
   async #fetch(tracking: AnswerTracking | undefined) {
     this.calls.push("fetch");
     const isTracked = tracking?.tracker === this.tracker;
@@ -94,6 +109,7 @@ class Site {
       position: { index: this.index },
       isCurrent: this.isCurrent,
       lastContactMs: 0,
+      serverTime: SERVER_CLOCK_OFFSET_MS + this.clock.now(),
     } satisfies Invalidations;
   }
 }
@@ -108,6 +124,37 @@ describe("a tracked answer", () => {
     }
     assert.deepEqual(site.calls, Array(4).fill("Answers.Renew"));
   });
+
+  it("costs a renewal only every minute or two while heartbeats vouch for it", async () => {
+    const site = await new Site().keep();
+    for (let ms = 0; ms < 150_000; ms += 250) {
+      site.clock.advanceTo(ms);
+      assert.equal(await site.lookUp(), 1);
+      if (ms % 500 === 0) site.sendHeartbeat();
+      await setImmediate();
+    }
+    assert.deepEqual(site.calls, ["Answers.Renew"]);
+  });
+
+  it("needs no renewal for a later floor that a heartbeat has reached", async () => {
+    const site = await new Site().keep();
+    site.clock.advanceTo(100);
+    site.floor = { index: ++site.index };
+    site.sendHeartbeat();
+    assert.deepEqual([await site.lookUp(), site.calls], [1, []]);
+  });
+
+  for (const [flaw, heartbeat] of [
+    ["was delayed by a second", { delayMs: ANSWER_LEASE_MS }],
+    ["concerns another tracker", { tracker: "b" }],
+  ] as const)
+    it(`does not outlast a lost invalidation through a heartbeat that ${flaw}`, async () => {
+      const site = await new Site().keep();
+      await site.change(false);
+      site.clock.advanceTo(1_500);
+      site.sendHeartbeat(heartbeat);
+      assert.equal(await site.lookUp(), 2);
+    });
 
   it("is fetched again only at the first lookup after its changes", async () => {
     const site = await new Site().keep();

@@ -58,10 +58,13 @@ describe("SilenceMonitor", () => {
 describe("HeartbeatSender", () => {
   it("sends only while it is started and the server is in contact with its leader", () => {
     const end = createEnd();
-    const sender = new HeartbeatSender(end, () => ![1_500, 2_000].includes(end.clock.now()));
+    const sender = new HeartbeatSender(end, () => ({
+      isInContact: () => ![1_500, 2_000].includes(end.clock.now()),
+      reportOnTracker: () => undefined,
+    }));
     end.clock.advanceTo(700);
-    sender.start();
-    sender.start();
+    sender.start([""]);
+    sender.start(["a"]);
     end.clock.advanceTo(2_600);
     sender.stop();
     end.clock.advanceTo(5_000);
@@ -77,10 +80,21 @@ describe("HeartbeatReceiver", () => {
     for (let now = 0; now <= 8_000; now += 500) {
       end.clock.advanceTo(now);
       if (now <= 1_000 || now === 8_000) receiver.follow(() => {});
-      receiver.receive(now);
+      receiver.receive([now]);
     }
     assert.deepEqual(end.listSent("startHeartbeats"), [0, 8_000]);
     assert.deepEqual(end.listSent("stopHeartbeats"), [6_000]);
+  });
+
+  it("subscribes again only for another tracker", () => {
+    const end = createEnd();
+    const receiver = new HeartbeatReceiver(end);
+    for (const [at, tracker] of ["a", "a", "b"].entries()) {
+      end.clock.advanceTo(at);
+      receiver.followTracker(tracker);
+      receiver.follow(() => {});
+    }
+    assert.deepEqual(end.listSent("startHeartbeats"), [0, 2]);
   });
 
   for (const [cause, intervalMs, ageMs] of [
@@ -92,12 +106,12 @@ describe("HeartbeatReceiver", () => {
       const receiver = new HeartbeatReceiver(end);
       for (let count = 0; count <= 20; count++) {
         end.clock.advanceTo(count * intervalMs);
-        receiver.receive(70_000 + count * 500);
+        receiver.receive([70_000 + count * 500]);
       }
-      assert.equal(Math.round(end.clock.now() - receiver.follow(() => {})), ageMs);
+      assert.equal(Math.round(end.clock.now() - (receiver.follow(() => {}) ?? 0)), ageMs);
     });
 
   it("rejects a heartbeat without a time", () => {
-    assert.throws(() => new HeartbeatReceiver(createEnd()).receive("soon"), { code: "corrupt" });
+    assert.throws(() => new HeartbeatReceiver(createEnd()).receive(["soon"]), { code: "corrupt" });
   });
 });

@@ -4,8 +4,11 @@ import { DeadlineScheduler } from "../../../../src/cluster/rpc/index.ts";
 import { INVALIDATION_WAIT_MS } from "../../../../src/model/index.ts";
 import { MAX_TRACKED_ANSWERS_PER_AGENT as LIMIT } from "../../../../src/server/limits.ts";
 import { AnswerTracker, type TrackedAnswer } from "../../../../src/server/reads/answer-tracker.ts";
+import { AnswerTrackers } from "../../../../src/server/reads/answer-trackers.ts";
 import { WatchHub, WatchSet } from "../../../../src/server/state/watch.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
+import { READ } from "../../cluster/rpc/helpers.ts";
+import { key, StoreHarness } from "../state/harness.ts";
 
 function setUp() {
   const clock = new ManualClock();
@@ -59,5 +62,54 @@ describe("a server's tracker of an agent's answers", () => {
 
   it("tracks nothing for a token that is not stored", () => {
     assert.equal(setUp().track(1, ["signed"]), false);
+  });
+});
+
+describe("a server's report on a tracker in a heartbeat", () => {
+  async function trackKey() {
+    const clock = new ManualClock();
+    const harness = new StoreHarness();
+    const condition = { replica: "complete", lastContactMs: 30, hasApplied: () => true };
+    const trackers = new AnswerTrackers({
+      platform: { clock, random: { int: () => 0, bytes: (count) => new Uint8Array(count) } },
+      raft: { isInContact: () => true } as never,
+      rpc: { deadlines: new DeadlineScheduler(clock) },
+      state: harness.store,
+      hasAcls: false,
+      getCondition: () => condition as never,
+    });
+    const floor = { index: 0 };
+    const { tracker } = await trackers.renew({ tracker: "", acknowledged: 0, floor });
+    const watch = new WatchSet();
+    harness.store.kv.get(key("k"), watch);
+    trackers.track({ ...READ, tracking: { tracker, id: 1 } }, watch);
+    return {
+      harness,
+      condition,
+      tracker,
+      report: (name = tracker) => trackers.reportUnchanged(name),
+      acknowledge: () => trackers.renew({ tracker, acknowledged: 1, floor }),
+    };
+  }
+
+  it("has the present index while the answers are unchanged", async () => {
+    const { harness, tracker, report } = await trackKey();
+    harness.set("other");
+    assert.deepEqual(report(), [tracker, harness.store.lastIndex, "", 30]);
+  });
+
+  it("is omitted until the agent has acknowledged an invalidation", async () => {
+    const { harness, report, acknowledge } = await trackKey();
+    harness.set("k");
+    assert.equal(report(), undefined);
+    await acknowledge();
+    assert.notEqual(report(), undefined);
+  });
+
+  it("is omitted for an unknown tracker, and by an incomplete replica", async () => {
+    const { condition, report } = await trackKey();
+    assert.equal(report("unknown"), undefined);
+    condition.replica = "partial";
+    assert.equal(report(), undefined);
   });
 });

@@ -158,7 +158,7 @@ export function createServer(options: ServerOptions): Server {
     await Promise.all([drainer.drain(), rpc.drainStreams()]);
   });
   const backends = createServerBackends(context, dispatcher, drainer);
-  rpc.heartbeatSource = {
+  rpc.heartbeats.source = {
     isInContact: () => context.raft.isInContact(),
     reportOnTracker: (tracker) => context.answers.reportUnchanged(tracker),
   };

@@ -2,8 +2,8 @@ import type { Clock, Logger, TlsPeer } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import type { DeadlineScheduler } from "./deadlines.ts";
+import type { HeartbeatSender } from "./heartbeats.ts";
 import type { ConnectionPurpose, HelloMessage } from "./hello.ts";
-import type { HeartbeatSource } from "./liveness.ts";
 import type { RpcMetrics } from "./metrics.ts";
 import type { RpcAdmission, RpcTlsConfig } from "./security.ts";
 
@@ -11,6 +11,7 @@ import type { RpcAdmission, RpcTlsConfig } from "./security.ts";
 export interface RpcConnectionOwner<L> {
   readonly clock: Clock;
   readonly deadlines: DeadlineScheduler;
+  readonly heartbeats: HeartbeatSender;
   readonly logger: Logger;
   readonly metrics: RpcMetrics;
   /** The handshake timeout. */
@@ -22,8 +23,6 @@ export interface RpcConnectionOwner<L> {
    */
   handler(link: L): RpcBackend | undefined;
   isDraining(): boolean;
-  /** Returns `undefined` unless this agent is a server that has started. */
-  getHeartbeatSource(): HeartbeatSource | undefined;
   /** Returns the reason to reject the peer, or `undefined` to accept it. */
   refuse(hello: HelloMessage, link: L): string | undefined;
   sign(request: unknown, caller: TlsPeer | undefined): Promise<unknown>;

@@ -28,6 +28,7 @@ import {
 } from "./dispatch.ts";
 import { FrameReader } from "./frame-reader.ts";
 import { FRAME_KIND } from "./frames.ts";
+import { HeartbeatReceiver } from "./heartbeats.ts";
 import {
   type ConnectionPurpose,
   type DialTarget,
@@ -39,7 +40,6 @@ import {
 } from "./hello.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
 import * as limits from "./limits.ts";
-import { HeartbeatReceiver, HeartbeatSender, SilenceMonitor } from "./liveness.ts";
 import { type CallOptions, getOverloadReason, OutgoingCalls } from "./outgoing-calls.ts";
 import { ConnectionLostError } from "./remote-error.ts";
 import { ReplyReader, readReplyHeader } from "./replies.ts";
@@ -51,6 +51,7 @@ import {
 } from "./security.ts";
 import { RpcSendQueue } from "./send-queue.ts";
 import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
+import { SilenceMonitor } from "./silence-monitor.ts";
 
 /**
  * First byte of a TLS connection (RFC 8446 §5.1). Plaintext connections start with the hello's
@@ -86,7 +87,6 @@ export class RpcConnection {
   readonly #frameTargets: FrameHandlers;
   readonly #retirement: ConnectionDrainer;
   readonly #replies = new ReplyReader();
-  readonly #heartbeatSender: HeartbeatSender;
   readonly #helloDeadline: Deadline;
   #silence: SilenceMonitor | undefined;
   #hello: HelloMessage | undefined;
@@ -138,11 +138,7 @@ export class RpcConnection {
       end: () => this.#connection.end(),
     });
     this.#frameTargets = { calls: this.#calls, serving: this.#serving };
-    const liveness = { clock: host.clock, deadlines: host.deadlines, outbox: this.#outbox };
-    this.#heartbeatSender = new HeartbeatSender(liveness, () =>
-      this.#restriction === undefined ? host.getHeartbeatSource() : undefined,
-    );
-    this.heartbeats = new HeartbeatReceiver(liveness);
+    this.heartbeats = new HeartbeatReceiver(host.clock, this.#outbox);
     this.#helloDeadline = host.deadlines.add(host.helloTimeoutMs, () =>
       this.fail(new KvorumError("unavailable", "Handshake timed out")),
     );
@@ -513,7 +509,9 @@ export class RpcConnection {
       deadlines: this.#host.deadlines,
       outbox: this.#outbox,
       isInUse: () =>
-        this.purpose !== "client" || this.#calls.awaitsPeer || this.#serving.awaitsPeer,
+        this.purpose !== "client" ||
+        this.#serving.awaitsPeer ||
+        (this.#calls.awaitsPeer && this.heartbeats.remainingMs < 0),
       onCheck: () => this.#retirement.poll(),
       onDead: (silentMs) => {
         const reason = `No data received from ${this.remote} for ${Math.round(silentMs)} ms`;
@@ -527,8 +525,8 @@ export class RpcConnection {
     if (kind === FRAME_KIND.ping) this.#outbox.urgent(FRAME_KIND.pong, encodeMsgpack([]));
     else if (kind === FRAME_KIND.heartbeat) this.heartbeats.receive(fields);
     else if (kind === FRAME_KIND.contactLost) this.heartbeats.handleContactLost();
-    else if (kind === FRAME_KIND.startHeartbeats) this.#heartbeatSender.start(fields);
-    else if (kind === FRAME_KIND.stopHeartbeats) this.#heartbeatSender.stop();
+    else if (kind === FRAME_KIND.startHeartbeats) this.#startHeartbeats(fields);
+    else if (kind === FRAME_KIND.stopHeartbeats) this.#host.heartbeats.stop(this.#outbox);
     else if (kind === FRAME_KIND.book) this.#onAddressBook(fields);
     else if (kind === FRAME_KIND.retire) this.#retirement.onPeerRetire();
     else if (kind === FRAME_KIND.diskFailed) this.hasPeerDiskFailed = true;
@@ -538,6 +536,10 @@ export class RpcConnection {
       // a response.
       this.#host.logger.debug("Frame of unknown kind", { remote: this.remote, kind });
     }
+  }
+
+  #startHeartbeats(fields: readonly unknown[]): void {
+    if (this.#restriction === undefined) this.#host.heartbeats.start(this.#outbox, fields);
   }
 
   #onAddressBook(entries: readonly unknown[]): void {
@@ -551,7 +553,7 @@ export class RpcConnection {
     this.#endHandshakeTurn();
     this.#host.deadlines.cancel(this.#helloDeadline);
     this.#silence?.[Symbol.dispose]();
-    this.#heartbeatSender.stop();
+    this.#host.heartbeats.stop(this.#outbox);
     const reason = new ConnectionLostError(this.#reason ?? error);
     this.#calls.close(reason);
     this.#serving.close(reason);

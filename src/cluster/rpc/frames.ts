@@ -36,6 +36,9 @@ export const FRAME_KIND = {
   contactLost: 27,
 } as const;
 
+/** The body of a frame without fields. */
+export const EMPTY_BODY: Uint8Array = encodeMsgpack([]);
+
 export const FRAME_HEADER_BYTES = 5;
 export const PART_HEADER_BYTES = 5;
 

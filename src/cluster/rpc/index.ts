@@ -1,6 +1,5 @@
 export { type Deadline, DeadlineScheduler } from "./deadlines.ts";
 export type { DialTarget } from "./hello.ts";
-export { SERVER_HEARTBEAT_INTERVAL_MS } from "./limits.ts";
 export { PageTurns } from "./page-turns.ts";
 export { ConnectionLostError } from "./remote-error.ts";
 export { RpcTransport } from "./rpc.ts";

@@ -88,9 +88,11 @@ export const IDLE_PING_INTERVAL_MS = 2_000;
 /** Idle time after which the peer is considered dead and the connection is closed. */
 export const PEER_IDLE_TIMEOUT_MS: number = 4 * IDLE_PING_INTERVAL_MS;
 /** Idle time after which a client's connection is pinged if nothing on it waits for the peer. */
-export const UNUSED_PING_INTERVAL_MS = 20_000;
+export const UNUSED_PING_INTERVAL_MS = 60_000;
 /** Leaves a client time to move its watches within a second of its server's failure. */
-export const SERVER_HEARTBEAT_INTERVAL_MS = 500;
+export const HEARTBEAT_TICK_MS = 500;
+/** Limits a server's heartbeats to about 4% of a core. More subscribers get theirs less often. */
+export const MAX_HEARTBEATS_PER_TICK = 500;
 /** A subscription to heartbeats outlasts the pause between one blocking query and the next. */
 export const UNUSED_HEARTBEAT_TIMEOUT_MS = 5_000;
 /** Maximum number of servers in the address book. A cluster has a few dozen at most. */

@@ -35,10 +35,10 @@ import { RpcConnectionTable } from "./connection-table.ts";
 import { DeadlineScheduler } from "./deadlines.ts";
 import { Dialer } from "./dialer.ts";
 import { HandshakePacer } from "./handshake-pacer.ts";
+import { type HeartbeatReceiver, HeartbeatSender } from "./heartbeats.ts";
 import { type ConnectionPurpose, type HelloMessage, validatePeerHello } from "./hello.ts";
 import * as limits from "./limits.ts";
 import { PROTOCOL_ERROR_LOG_INTERVAL_MS, PROTOCOL_ERROR_LOG_MAX_HOSTS } from "./limits.ts";
-import type { HeartbeatReceiver, HeartbeatSource } from "./liveness.ts";
 import { createRpcMetrics, type RpcMetrics } from "./metrics.ts";
 import type { RpcCallOptions, RpcOptions, RpcTarget } from "./options.ts";
 import { describeOutdatedAgent, OutdatedServers } from "./outdated-servers.ts";
@@ -69,11 +69,10 @@ import {
  * See `RpcConnection` for the errors that calls reject with.
  */
 export class RpcTransport implements AsyncDisposable {
+  readonly heartbeats: HeartbeatSender;
   readonly outdatedServers: OutdatedServers;
   /** Called when the limit for one host refuses a connection. */
   onRefusal: ((detail: string) => void) | undefined;
-  /** Set by a server, which sends no heartbeats until then. */
-  heartbeatSource: HeartbeatSource | undefined;
   readonly #options: RpcOptions;
   readonly #scope = new Scope();
   readonly #logger: Logger;
@@ -111,6 +110,7 @@ export class RpcTransport implements AsyncDisposable {
     this.#protocolErrors = new ProtocolErrorLog(platform.clock, this.#logger);
     this.#deadlines = new DeadlineScheduler(platform.clock);
     this.#handshakes = new HandshakePacer(platform.clock, this.#deadlines);
+    this.heartbeats = new HeartbeatSender(platform.clock, this.#deadlines);
     this.outdatedServers = new OutdatedServers(platform.clock, this.#logger);
     this.#links = new RpcConnectionTable(options.maxConnectionsPerHost ?? 0, this.#metrics);
     this.#dialer = new Dialer(options, (connection, to) => {
@@ -138,12 +138,12 @@ export class RpcTransport implements AsyncDisposable {
       helloTimeoutMs: options.helloTimeoutMs || limits.HELLO_TIMEOUT_MS,
       clock: platform.clock,
       deadlines: this.#deadlines,
+      heartbeats: this.heartbeats,
       logger: this.#logger,
       metrics: this.#metrics,
       self: (purpose) => ({ ...this.self, purpose }),
       handler: (link) => this.#getHandler(link),
       isDraining: () => this.#isDraining,
-      getHeartbeatSource: () => this.heartbeatSource,
       refuse: (hello, link) => this.#validatePeer(hello, link),
       sign: async (request, caller) => this.#signer(decodeSigningRequest(request), caller),
       opened: (link, hello) => this.#opened(link, hello),

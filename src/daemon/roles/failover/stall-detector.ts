@@ -1,4 +1,3 @@
-import { SERVER_HEARTBEAT_INTERVAL_MS } from "../../../cluster/rpc/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
 import { IdTable } from "../../../lib/util/collections/id-table.ts";
@@ -8,10 +7,11 @@ import { compareHealth, hasLeader, type ServerHealth } from "./server-ranking.ts
 
 /** A server is probed if it has not answered a call after one to two of these intervals. */
 const ROUND_MS = 150;
-/** Blocking queries are expected to wait, so their server is probed only if its heartbeats stop. */
-const MAX_HEARTBEAT_AGE_MS = SERVER_HEARTBEAT_INTERVAL_MS + 100;
-/** How often the server of blocking queries is probed while it sends no heartbeats. */
-const WATCH_PROBE_INTERVAL_MS = 450;
+/**
+ * Blocking queries are expected to wait, so their server is probed only while its heartbeats are
+ * overdue, and then at this interval. It grows with that of the heartbeats in a large fleet.
+ */
+const MIN_WATCH_PROBE_INTERVAL_MS = 500;
 /** How often an unhealthy server is probed. During an outage, that is as often as for watches. */
 const RECHECK_INTERVAL_MS = 10_000;
 /** How long after the last call the agent keeps looking for the end of an outage. */
@@ -55,6 +55,7 @@ export class StallDetector {
   readonly #options: ProbeOptions;
   readonly #calls = new IdTable<{ readonly call: PendingCall; readonly round: number }>();
   readonly #watches = new IdTable<PendingCall>();
+  #watchProbeIntervalMs = MIN_WATCH_PROBE_INTERVAL_MS;
   #lastId = 0;
   #round = 0;
   #calledAt = Number.NEGATIVE_INFINITY;
@@ -78,7 +79,7 @@ export class StallDetector {
     this.#calledAt = this.#options.platform.clock.now();
     if (call.isBlocking) {
       this.#watches.set(++this.#lastId, call);
-      this.#scheduleReview(WATCH_PROBE_INTERVAL_MS);
+      this.#scheduleReview(this.#watchProbeIntervalMs);
     } else {
       this.#calls.set(++this.#lastId, { call, round: this.#round });
       this.#scheduleRound();
@@ -114,7 +115,7 @@ export class StallDetector {
       this.#round += 1;
       if (this.#calls.size > 0) this.#scheduleRound();
       if (servers.all.some((server) => servers.getHealth(server) !== "healthy"))
-        this.#scheduleReview(WATCH_PROBE_INTERVAL_MS);
+        this.#scheduleReview(this.#watchProbeIntervalMs);
     });
   }
 
@@ -132,24 +133,26 @@ export class StallDetector {
     const { servers, platform } = this.#options;
     const now = platform.clock.now();
     const watched = new Map(this.#watches.values().map(({ server }) => [server.address, server]));
-    const delaysMs = [...watched.values()].map((server) => this.#checkHeartbeats(server, now));
+    const delaysMs = [...watched.values()].map((server) => this.#checkHeartbeats(server));
     this.#recheckUnhealthy();
     const awaitsRecovery = servers.isOutage && now - this.#calledAt < OUTAGE_RECHECK_MS;
-    if (awaitsRecovery) delaysMs.push(WATCH_PROBE_INTERVAL_MS);
+    if (awaitsRecovery) delaysMs.push(this.#watchProbeIntervalMs);
     if (delaysMs.length > 0) this.#scheduleReview(Math.min(...delaysMs));
   }
 
   /** Probes a server unless its heartbeats vouch for it. Returns the delay until the next check. */
-  #checkHeartbeats(server: KnownServer, now: number): number {
+  #checkHeartbeats(server: KnownServer): number {
     const { rpc, servers, datacenter } = this.#options;
     const heartbeats = rpc.findHeartbeats(server.address, datacenter);
-    const heartbeatAt = heartbeats?.follow(() => this.check(server)) ?? Number.NEGATIVE_INFINITY;
-    const leftMs = heartbeatAt + MAX_HEARTBEAT_AGE_MS - now;
+    heartbeats?.follow(() => this.check(server));
+    if (heartbeats !== undefined)
+      this.#watchProbeIntervalMs = Math.max(MIN_WATCH_PROBE_INTERVAL_MS, heartbeats.intervalMs);
+    const remainingMs = heartbeats?.remainingMs ?? 0;
     // Only a probe ends a suspicion.
     const isSuspect = this.#stalls.has(server.name) || servers.getHealth(server) !== "healthy";
-    if (leftMs > 0 && !isSuspect) return leftMs;
+    if (remainingMs > 0 && !isSuspect) return remainingMs;
     this.check(server);
-    return WATCH_PROBE_INTERVAL_MS;
+    return this.#watchProbeIntervalMs;
   }
 
   /** Probes the servers that get no calls because of their health, so that they can recover. */

@@ -8,6 +8,11 @@ import { toSmallestInteger } from "./numbers.ts";
 
 const KEY_QUERY = /^\/*([^@?]+)(?:@([\w.-]+))?$/;
 
+type KeyPair = ReturnType<typeof toKeyPair>;
+
+/** An unchanged entry of a mirror is the same object in each snapshot. */
+const keyPairs = new WeakMap<KvPair, { readonly prefix: string; readonly pair: KeyPair }>();
+
 /** Creates the functions that read keys. Until their keys have loaded, they return placeholders. */
 export function createKeyFunctions(rendering: Rendering): FunctionTable {
   const readValue = (query: string): string | undefined => {
@@ -21,7 +26,7 @@ export function createKeyFunctions(rendering: Rendering): FunctionTable {
       if (query === "") return [];
       const { name, datacenter } = parseKeyQuery(query);
       const snapshot = rendering.readKeys({ keys: [], folders: [name] }, datacenter);
-      const pairs = (snapshot?.list(name) ?? []).map((entry) => toKeyPair(entry, name));
+      const pairs = (snapshot?.list(name) ?? []).map((entry) => getKeyPair(entry, name));
       const listed = pairs.filter((pair) => includes(pair.Key));
       if (listed.length === 0 && !mayBeEmpty) rendering.waitFor(`keys under "${query}"`);
       return listed;
@@ -53,6 +58,15 @@ function parseKeyQuery(query: string): { readonly name: string; readonly datacen
   if (name === undefined)
     throw new Error("expected KEY or KEY@DATACENTER. Parameters after ? are not supported");
   return { name: name === "/" ? "" : name, datacenter };
+}
+
+/** Converts an entry, unless it was last converted for the same prefix. */
+function getKeyPair(entry: KvPair, prefix: string): KeyPair {
+  const known = keyPairs.get(entry);
+  if (known?.prefix === prefix) return known.pair;
+  const pair = toKeyPair(entry, prefix);
+  keyPairs.set(entry, { prefix, pair });
+  return pair;
 }
 
 function toKeyPair(entry: KvPair, prefix: string) {

@@ -10,8 +10,8 @@ export interface Member {
   readonly server: boolean;
   readonly status: "alive" | "leaving" | "failed" | "left";
   readonly voter: boolean;
-  /** Milliseconds since the member failed, by this server's clock, or 0 while it is alive. */
-  readonly failedForMs: number;
+  /** When the member failed, by this server's monotonic clock, or 0 if it has not. */
+  readonly failedAtMs: number;
   /** Set for the orchestrator if the machine answered while the leader confirmed the failure. */
   readonly hasMachineAnswered?: true;
   /** The Consul version that the member advertises, or empty. */

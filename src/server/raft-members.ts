@@ -46,8 +46,7 @@ export class RaftMemberList {
           : this.#leadership.isLeader
             ? this.#timeSinceContact(contact.get(server.id))
             : this.#timeSinceContactFromCatalog(server.name);
-      const failedForMs = Math.max(0, silentMs - this.#failedAfterMs);
-      const condition = silentMs > this.#failedAfterMs ? "failed" : "alive";
+      const failedForMs = silentMs - this.#failedAfterMs;
       const { id, name, address } = server;
       const voter = server.suffrage === "voter";
       return {
@@ -55,9 +54,9 @@ export class RaftMemberList {
         name,
         address,
         server: true,
-        status: condition,
+        status: failedForMs > 0 ? "failed" : "alive",
         voter,
-        failedForMs,
+        failedAtMs: failedForMs > 0 ? this.#clock.now() - failedForMs : 0,
         version: CONSUL_VERSION,
         expect: 0,
         bootstrap: false,

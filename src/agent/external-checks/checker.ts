@@ -1,4 +1,8 @@
-import type { GossipService } from "../../cluster/gossip/index.ts";
+import {
+  type GossipService,
+  type PoolMember,
+  watchSelectedMembers,
+} from "../../cluster/gossip/index.ts";
 import {
   type JobSupervisor,
   type Logger,
@@ -80,7 +84,10 @@ export class ExternalChecker implements Disposable {
       run: assign,
       pauseMs: () => WITHDRAWAL_MS,
     });
-    this.#subscription = lan?.onMember(() => this.#assignments.next(0));
+    const toPeerName = ({ name, tags }: PoolMember): string | undefined =>
+      tags.has(EXTERNAL_CHECKER_TAG) ? name : undefined;
+    this.#subscription =
+      lan && watchSelectedMembers(lan, toPeerName, () => this.#assignments.next(0));
     this.#reads.next(0);
   }
 

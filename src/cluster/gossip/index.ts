@@ -18,6 +18,7 @@ export { DEFAULT_MAX_EVENT_BYTES } from "./limits.ts";
 export { toSerfStatusCode } from "./members.ts";
 export { getFreeTagBytes } from "./meta.ts";
 export { applyTimingOverrides } from "./overrides.ts";
+export { watchSelectedMembers } from "./selected-members.ts";
 export { readSerfSnapshot } from "./snapshot.ts";
 export { startGossip } from "./start.ts";
 export type * from "./types.ts";

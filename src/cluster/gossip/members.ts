@@ -40,6 +40,13 @@ export const toPoolMember = memoizeByObject((member: SerfMember): PoolMember => 
   };
 });
 
+const decodeTagsOnce = memoizeByObject<Uint8Array, PoolMember["tags"]>(decodeTags);
+
+/** Returns the tags in a node's metadata. The guard and the member list share one decoding. */
+export function getTags(meta: Uint8Array | undefined): PoolMember["tags"] {
+  return meta === undefined ? decodeTags(meta) : decodeTagsOnce(meta);
+}
+
 /**
  * Converts a gossip node record to a `MergeCandidate`. If the record's port is 0, the local node's
  * port is used.
@@ -54,7 +61,7 @@ export function toMergeCandidate(
     name,
     ip: formatGossipIp(node.addr ?? new Uint8Array()) ?? "",
     port: node.port === 0 ? own.port : node.port,
-    tags: decodeTags(node.meta),
+    tags: getTags(node.meta),
     gone,
   };
 }
@@ -81,6 +88,7 @@ export class SortedMemberCache<Source extends Named, Member extends Named> {
    * object identity.
    */
   update(source: readonly Source[]): readonly Member[] {
+    if (source === this.#source) return this.#sorted;
     this.#sorted =
       this.#updateIncrementally(source) ??
       source.map((one) => this.#convert(one)).sort((a, b) => (a.name < b.name ? -1 : 1));

@@ -20,7 +20,7 @@ import { formatGossipAddress } from "./ip.ts";
 import { PushPullManager, rejoinGossipPool } from "./join.ts";
 import { KeyManager } from "./key-manager.ts";
 import { DEFAULT_MAX_EVENT_BYTES } from "./limits.ts";
-import { SortedMemberCache, toMergeCandidate, toPoolMember } from "./members.ts";
+import { getTags, SortedMemberCache, toMergeCandidate, toPoolMember } from "./members.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { QueryManager } from "./queries.ts";
 import type { StreamReply } from "./streams.ts";
@@ -35,7 +35,7 @@ import type {
 } from "./types.ts";
 import { WireError } from "./wire/error.ts";
 import { encodeMessage } from "./wire/memberlist.ts";
-import { decodeQueryFilter, decodeTags, encodeSerfMessage } from "./wire/serf.ts";
+import { decodeQueryFilter, encodeSerfMessage } from "./wire/serf.ts";
 
 /**
  * Maximum size of a user message received over TCP. The supported Serf versions never send user
@@ -380,7 +380,7 @@ export class GossipPool implements GossipService {
         reconnectIntervalMs: RECONNECT_INTERVAL_MS,
         retransmitMult: timing.retransmitMult,
         wrap: (message) => encodeMessage({ kind: "user", payload: encodeSerfMessage(message) }),
-        decodeTags,
+        decodeTags: getTags,
         matches: (filters) => matchesQueryFilters(filters, this.name, this.#tags),
         ...(remembered === undefined || remembered.clocks.member === 0n
           ? {}

@@ -54,7 +54,7 @@ export interface MergeCandidate {
  * accept. The methods are called often, so they must be fast and must not throw.
  */
 export interface MergeGuard {
-  /** Called for every node that is reported alive. */
+  /** Called for every node that is reported alive, unless the report repeats what is known. */
   refuse(node: MergeCandidate): string | undefined;
   /**
    * Validates the complete member list received during a join. It is called after `refuse` has
@@ -207,6 +207,7 @@ export interface GossipService extends AsyncDisposable {
   replaceOwnKeys(keys: readonly string[]): Promise<void>;
   /**
    * Returns all members sorted by name, including failed and departed ones that are not yet reaped.
+   * Returns the same array, in constant time, until a member changes.
    */
   members(): readonly PoolMember[];
   member(name: string): PoolMember | undefined;

@@ -1,9 +1,11 @@
+import { type PoolMember, watchSelectedMembers } from "../../cluster/gossip/index.ts";
 import { RpcTransport } from "../../cluster/rpc/index.ts";
 import { readEpochFile } from "../../cluster/storage/index.ts";
 import { RecurringTask } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
 import { KvorumError, NoLeaderError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
+import type { LanPoolMember } from "../../server/index.ts";
 import { isRelaying } from "../config/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
 import type { PeerAdmission } from "./access/peer-admission.ts";
@@ -17,6 +19,7 @@ import { loadAgentId, requestAgentCertificate, runCertificateRenewal } from "./i
 import { HeldTokenWatcher } from "./jobs/held-tokens.ts";
 import { reportOverdueJobs } from "./jobs/job-reports.ts";
 import { reportRepeatedWarnings } from "./jobs/warning-reports.ts";
+import { FaultTagLimiter } from "./membership/fault-tag-limiter.ts";
 import { startConfiguredJoins } from "./membership/joins.ts";
 import { leaveGossipPools } from "./membership/leave.ts";
 import { toLanPoolMember } from "./membership/member-source.ts";
@@ -83,13 +86,14 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     stopping.checkpoint();
     const servers = new ServerList(platform);
     const { clock, jobs } = platform;
-    scope.use(reportOverdueJobs(pools.lan, platform));
-    scope.use(
-      reportCertificateExpiry(pools.lan, security, { clock, jobs, autoReload: config.autoReload }),
-    );
+    const limiter = new FaultTagLimiter(pools.lan, platform.random);
+    scope.use(reportOverdueJobs(pools.lan, platform, limiter));
+    const reporting = { clock, jobs, autoReload: config.autoReload };
+    scope.use(reportCertificateExpiry(pools.lan, security, reporting, limiter));
     scope.use(reportUnenforcedKey(pools.lan, admission, config.gossip, platform));
     const failures = new CallFailureReporter({
       lan: pools.lan,
+      limiter,
       rpc,
       servers,
       clock,
@@ -178,13 +182,11 @@ function trackServers(
 ): Disposable {
   const { clock, random } = platform;
   const hasRelay = isRelaying(config);
-  const update = (): void => {
-    const agents = lan
-      .members()
-      // Only a relay knows whether the store of migrating servers is active.
-      .filter(({ tags }) => hasRelay || tags.get("role") === "consul")
-      .flatMap((member) => toLanPoolMember(member, config.datacenter, clock.now(), hasRelay) ?? []);
-    epochs.setMembers(agents.filter(({ server }) => server));
+  const toServer = (member: PoolMember): LanPoolMember | undefined => {
+    // Only a relay knows whether the store of migrating servers is active.
+    if (!hasRelay && member.tags.get("role") !== "consul") return undefined;
+    const agent = toLanPoolMember(member, config.datacenter, hasRelay);
+    return agent?.server === true ? agent : undefined;
   };
   const pauseMs = (): number =>
     SERVER_REBALANCE_INTERVAL_MS + random.int(SERVER_REBALANCE_JITTER_MS);
@@ -196,8 +198,7 @@ function trackServers(
     failed: (error) => platform.log.logger.warn("Failed to rebalance the servers", { error }),
   });
   rebalancing.next(pauseMs());
-  const watch = lan.onMember(update);
-  update();
+  const watch = watchSelectedMembers(lan, toServer, (servers) => epochs.setMembers(servers));
   return {
     [Symbol.dispose]: () => {
       watch[Symbol.dispose]();

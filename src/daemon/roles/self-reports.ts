@@ -28,6 +28,7 @@ import {
 import type { RuntimeConfig } from "../config/index.ts";
 import type { PeerAdmission } from "./access/peer-admission.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
+import type { FaultTagLimiter } from "./membership/fault-tag-limiter.ts";
 import type { ServerList } from "./server-list.ts";
 
 /** The pause before each probe, and its timeout. */
@@ -45,6 +46,7 @@ type TagOwner = Pick<GossipService, "stopped" | "localMember" | "setTags">;
 
 interface CallFailureReporterOptions {
   readonly lan: TagOwner;
+  readonly limiter: FaultTagLimiter;
   readonly rpc: RpcTransport;
   readonly servers: ServerList;
   readonly clock: Clock;
@@ -68,7 +70,8 @@ export class CallFailureReporter {
   }
 
   async #probeUntilAccepted(signal: AbortSignal): Promise<void> {
-    const { lan, clock, servers } = this.#options;
+    const { lan, limiter, clock, servers } = this.#options;
+    let isReported = false;
     for (let probes = 1; ; probes++) {
       await sleepUnlessAborted(clock, PROBE_INTERVAL_MS, signal);
       if (signal.aborted) return;
@@ -76,8 +79,11 @@ export class CallFailureReporter {
       const targets = probes === 1 ? servers.all.slice(0, 1) : servers.all;
       const errors = await Promise.all(targets.map(({ address }) => this.#probe(address)));
       if (errors.length === 0 || errors.includes(undefined)) break;
-      if (probes === FAILED_PROBES_BEFORE_REPORT) setTag(lan, CALL_FAILURE_TAG, errors[0]);
+      if (isReported || probes < FAILED_PROBES_BEFORE_REPORT) continue;
+      isReported = limiter.shouldReport(CALL_FAILURE_TAG, true);
+      if (isReported) setTag(lan, CALL_FAILURE_TAG, errors[0]);
     }
+    limiter.reset(CALL_FAILURE_TAG);
     setTag(lan, CALL_FAILURE_TAG, undefined);
     this.#isProbing = false;
   }
@@ -98,7 +104,7 @@ export class CallFailureReporter {
 
 /**
  * Reports the first of the agent's certificates to expire soon. One that is known to be renewed may
- * be short-lived, so it must also be in the last quarter of its lifetime.
+ * be short-lived, so it must also be in the last quarter of its lifetime. A server has no `limiter`.
  */
 export function reportCertificateExpiry(
   lan: TagOwner,
@@ -107,6 +113,7 @@ export function reportCertificateExpiry(
     "certificate" | "identity" | "httpsCertificate" | "configuredCas"
   >,
   { clock, jobs, autoReload }: Pick<Platform, "clock" | "jobs"> & { readonly autoReload: boolean },
+  limiter?: FaultTagLimiter,
 ): Disposable {
   const known = new Map<string, { pem: string; wasReplaced: boolean } & Validity>();
   const findDue = (kind: "agent" | "https" | "ca", pem: string | undefined) => {
@@ -130,6 +137,8 @@ export function reportCertificateExpiry(
       ...findDue("https", security.httpsCertificate),
       ...findDue("ca", security.configuredCas.join("\n")),
     ].sort((a, b) => a.expiresAt - b.expiresAt);
+    const isReported = limiter?.shouldReport(CERTIFICATE_EXPIRY_TAG, first !== undefined) ?? true;
+    if (first !== undefined && !isReported) return;
     setTag(lan, CERTIFICATE_KIND_TAG, first?.kind === "agent" ? undefined : first?.kind);
     setTag(lan, CERTIFICATE_EXPIRY_TAG, first && `${first.expiresAt / 1_000}`);
   };

@@ -390,7 +390,7 @@ async function startPools(
   const hasRelay = isRelaying(config);
   const agents = new GossipMemberSource(pools, config.datacenter, platform.clock, hasRelay);
   const locate = (member: PoolMember): void => {
-    const agent = toLanPoolMember(member, config.datacenter, platform.clock.now(), hasRelay);
+    const agent = toLanPoolMember(member, config.datacenter, hasRelay);
     if (agent?.server === true && agent.status === "alive") rpc.located(agent.id, agent.address);
   };
   scope.use(pools.lan.onMember(({ member }) => locate(member)));

@@ -341,9 +341,12 @@ export class Autopilot {
       : settings.deadAfterMs;
     const inTouch = this.#reachableServers();
     const replacements = this.#promotions;
+    const now = this.#context.platform.clock.now();
     const dead = members.filter(
-      ({ id, status, failedForMs }) =>
-        status === "failed" && !inTouch.has(id) && (replacements > 0 || failedForMs >= deadAfterMs),
+      ({ id, status, failedAtMs }) =>
+        status === "failed" &&
+        !inTouch.has(id) &&
+        (replacements > 0 || now - failedAtMs >= deadAfterMs),
     );
     this.#promotions = 0;
     const voters = members.filter((member) => member.voter).length;

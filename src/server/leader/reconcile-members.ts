@@ -4,6 +4,7 @@ import {
   parseAddress,
   RecurringTask,
   sleepUnlessAborted,
+  TimeSlicer,
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
@@ -35,6 +36,8 @@ import { SERF_CHECK_ID, UnlistedNodeTracker } from "./unlisted-nodes.ts";
 
 /** The pause between back-to-back reconciliations, as a multiple of the previous run's duration. */
 const RECONCILE_THROTTLE_MULTIPLIER = 4;
+/** Each run scans all members, so a millisecond's pause for this many follows it in any case. */
+const MEMBERS_PER_PAUSE_MS = 20;
 /** A run that has waited out a stall of the store must not freeze the catalog after it. */
 const MAX_RECONCILE_PAUSE_MS = 5_000;
 /**
@@ -162,15 +165,12 @@ export class MemberReconciler {
         this.#rerun = false;
         await job.run(() => this.#reconcileAll(term));
         // Pause between runs. Otherwise thousands of joins would take all of the leader's time.
-        if (this.#rerun)
-          await sleepUnlessAborted(
-            clock,
-            Math.min(
-              RECONCILE_THROTTLE_MULTIPLIER * (clock.now() - startedAt),
-              MAX_RECONCILE_PAUSE_MS,
-            ),
-            term.signal,
-          );
+        const pauseMs = Math.max(
+          this.#rerun ? RECONCILE_THROTTLE_MULTIPLIER * (clock.now() - startedAt) : 0,
+          Math.floor(this.#seen.length / MEMBERS_PER_PAUSE_MS),
+        );
+        if (this.#rerun || pauseMs > 0)
+          await sleepUnlessAborted(clock, Math.min(pauseMs, MAX_RECONCILE_PAUSE_MS), term.signal);
       } while (this.#rerun && !term.closed);
     };
     const ended = run().finally(() => {
@@ -231,7 +231,9 @@ export class MemberReconciler {
     this.#unlisted.observe(members);
     const failures = this.#admitFailures(this.#verifyFailures(members), members);
     const pending = members.filter((member) => !this.#registered.has(member));
+    const slices = new TimeSlicer(clock);
     for (let first = 0; first < pending.length; first += RECONCILE_BATCH_SIZE) {
+      if (first > 0) await slices.next();
       if (term.closed) return;
       const at = clock.now();
       const reconcile = async (member: Member): Promise<void> => {
@@ -359,7 +361,7 @@ export class MemberReconciler {
     const now = platform.clock.now();
     const pool = members.filter(({ status }) => status !== "left").length;
     const waiting = failed
-      .toSorted((a, b) => b.failedForMs - a.failedForMs)
+      .toSorted((a, b) => a.failedAtMs - b.failedAtMs)
       .filter(() => !this.#limiter.take(now, pool));
     const newly = waiting.filter(({ name }) => !this.#deferred.has(name));
     this.#deferred = new Set(waiting.map(({ name }) => name));
@@ -376,9 +378,7 @@ export class MemberReconciler {
 
   /** Returns the member's catalog node if it exists and is not yet critical. */
   #findNonCriticalNode({ name }: Pick<Member, "name">): CatalogNode | undefined {
-    const check = this.#context.state.health
-      .node(name)
-      .value.find(({ checkId }) => checkId === SERF_CHECK_ID);
+    const check = findCheck(this.#context.state.tables, name, SERF_CHECK_ID);
     return check?.status === "critical" ? undefined : this.#context.state.catalog.node(name).value;
   }
 
@@ -483,10 +483,7 @@ export class MemberReconciler {
         !deepEqual(service.meta ?? {}, wanted.service.meta ?? {}))
     )
       return false;
-    const check = state.health
-      .node(node.node)
-      .value.find(({ checkId }) => checkId === SERF_CHECK_ID);
-    return check?.status === "passing";
+    return findCheck(state.tables, node.node, SERF_CHECK_ID)?.status === "passing";
   }
 
   /**
@@ -578,7 +575,7 @@ function defaultTaggedAddresses(host: string): Readonly<Record<string, string>> 
 }
 
 /**
- * Returns true if two member lists are equal, ignoring `failedForMs`. Most elements are identical
+ * Returns true if two member lists are equal, ignoring `failedAtMs`. Most elements are identical
  * objects, so this is cheap.
  */
 function areMemberListsEqual(members: readonly Member[], others: readonly Member[]): boolean {

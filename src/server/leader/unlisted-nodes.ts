@@ -127,8 +127,6 @@ export class UnlistedNodeTracker {
   }
 
   #findSerfCheck(name: string): Check | undefined {
-    return this.#context.state.health
-      .node(name)
-      .value.find(({ checkId }) => checkId === SERF_CHECK_ID);
+    return this.#context.state.health.findCheck(name, SERF_CHECK_ID);
   }
 }

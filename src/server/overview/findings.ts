@@ -113,7 +113,7 @@ export function listFindingProblems(
   const due = servers.flatMap(({ dueTokens = [] }) => dueTokens);
   return [
     ...listSettingProblems(servers),
-    ...listRefusalProblems(refused, members.members(), settings.datacenter),
+    ...listRefusalProblems(refused, members.members(), settings.datacenter, platform.clock.now()),
     ...listTokenProblems(due, {
       now: platform.clock.wall(),
       findDescription: (accessorId) => presentedTokens.findDescription(accessorId),

@@ -14,13 +14,14 @@ import type { Member } from "../member.ts";
 /** The time that the news of a member's failure may take to reach every agent. */
 const FAILURE_SPREAD_MS = 10_000;
 
-type KnownMember = Pick<Member, "id" | "name" | "address" | "status" | "failedForMs">;
+type KnownMember = Pick<Member, "id" | "name" | "address" | "status" | "failedAtMs">;
 
 /** Returns a problem for each name under which agents are refused. */
 export function listRefusalProblems(
   refused: readonly RefusedAgent[],
   members: readonly KnownMember[],
   datacenter: string,
+  nowMs: number,
 ): readonly ClusterProblem[] {
   const latest = [...groupBy(refused, ({ address }) => address).values()]
     .map((reports) => reports.reduce((best, each) => (each.ageMs < best.ageMs ? each : best)))
@@ -28,7 +29,7 @@ export function listRefusalProblems(
   const problems = latest.flatMap((agent) =>
     agent.cause === "datacenter"
       ? buildDatacenterProblem(agent, datacenter)
-      : (findCloneProblem(agent, members) ?? []),
+      : (findCloneProblem(agent, members, nowMs) ?? []),
   );
   return [...groupBy(problems, getProblemId).values()].map((group) =>
     group.reduce((first) => ({ ...first, Count: first.Count + 1 })),
@@ -58,10 +59,11 @@ function buildDatacenterProblem(agent: RefusedAgent, wanted: string): ClusterPro
 function findCloneProblem(
   { name, address, id, ageMs }: RefusedAgent,
   members: readonly KnownMember[],
+  nowMs: number,
 ): ClusterProblem | undefined {
   const holders = members.filter((member) => isSameUuid(member.id, id));
   const own = holders.find((each) => each.name === name && getIp(each.address) === getIp(address));
-  const isTrying = own?.status === "failed" && own.failedForMs > ageMs + FAILURE_SPREAD_MS;
+  const isTrying = own?.status === "failed" && nowMs - own.failedAtMs > ageMs + FAILURE_SPREAD_MS;
   const holder = holders.find(({ status }) => status === "alive");
   if (holder === undefined || (own !== undefined && !isTrying)) return undefined;
   const facts = { address, node: holder.name, holder: getIp(holder.address), id };

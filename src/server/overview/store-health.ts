@@ -87,7 +87,8 @@ export function getFailureStart(
   member: Member | undefined,
 ): Pick<ClusterProblem, "Since" | "MayBeOlder"> {
   if (member?.status !== "failed") return {};
-  return { Since: platform.clock.wall() - member.failedForMs, MayBeOlder: true };
+  const failedForMs = platform.clock.now() - member.failedAtMs;
+  return { Since: platform.clock.wall() - failedForMs, MayBeOlder: true };
 }
 
 function buildWarning(

@@ -14,7 +14,7 @@ const createMember = (name: string): Member => ({
     server: true,
     voter: true,
   },
-  ...{ failedForMs: 0, version: "", expect: 0, bootstrap: false },
+  ...{ failedAtMs: 0, version: "", expect: 0, bootstrap: false },
 });
 
 /**

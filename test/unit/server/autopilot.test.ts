@@ -23,7 +23,8 @@ const CONFIG = {
 };
 
 /** A server as gossip, Raft and its own status describe it. */
-interface Peer extends Pick<Member, "status" | "voter" | "failedForMs"> {
+interface Peer extends Pick<Member, "status" | "voter"> {
+  readonly failedForMs: number;
   /** Defaults to the ID. */
   readonly name?: string;
   readonly server?: boolean;
@@ -99,7 +100,10 @@ class Leader {
     const { bench, swarm, peers } = this;
     const ignore = (): void => undefined;
     const list = () =>
-      Object.entries(peers).map(([id, peer]) => ({ id, name: id, ...HEALTHY, ...peer }));
+      Object.entries(peers).map(([id, changes]) => {
+        const peer = { id, name: id, ...HEALTHY, ...changes };
+        return { ...peer, failedAtMs: this.clock.now() - peer.failedForMs };
+      });
     const listInRaft = () => list().filter(({ isInRaft }) => isInRaft);
     const raft = {
       status: () => ({

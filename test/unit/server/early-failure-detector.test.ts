@@ -19,7 +19,7 @@ const createMember = (name: string, status: Member["status"]): Member => ({
     server: false,
     voter: false,
   },
-  ...{ failedForMs: 0, version: "", expect: 0, bootstrap: false },
+  ...{ failedAtMs: 0, version: "", expect: 0, bootstrap: false },
 });
 
 /** Creates a gossip pool whose suspicions the test controls. */

@@ -75,18 +75,21 @@ describe("an agent that is refused for its node ID", () => {
     name: "b",
     address: "10.0.0.2:8301",
     status: "alive",
-    failedForMs: 0,
+    failedAtMs: 0,
   } as const;
-  const failed = { id, name: "a", address, status: "failed", failedForMs: MINUTE_MS } as const;
+  const failed = { id, name: "a", address, status: "failed", failedAtMs: 0 } as const;
 
   it("is a clone if it has kept trying since gossip declared it failed", () => {
-    assert.equal(listRefusalProblems([refused], [failed, holder], "dc1").length, 1);
+    assert.equal(listRefusalProblems([refused], [failed, holder], "dc1", MINUTE_MS).length, 1);
     const past = { ...refused, ageMs: MINUTE_MS };
-    assert.deepEqual(listRefusalProblems([past], [failed, holder], "dc1"), []);
+    assert.deepEqual(listRefusalProblems([past], [failed, holder], "dc1", MINUTE_MS), []);
   });
 
   it("is no clone once the other member has stopped", () => {
-    assert.deepEqual(listRefusalProblems([refused], [{ ...holder, status: "left" }], "dc1"), []);
+    assert.deepEqual(
+      listRefusalProblems([refused], [{ ...holder, status: "left" }], "dc1", MINUTE_MS),
+      [],
+    );
   });
 });
 

@@ -21,7 +21,7 @@ const noop = (): void => {};
 function member(id: Member["id"]): Member {
   const rest = {
     voter: false,
-    failedForMs: 0,
+    failedAtMs: 0,
     version: "1.8.7",
     expect: 0,
     bootstrap: false,
@@ -35,13 +35,17 @@ function createReconciler(bench: StoreHarness, members: readonly Member[], befor
   const peers: { id: string }[] = [];
   const warnings: unknown[] = [];
   const syncRequests: string[] = [];
+  const runs: number[] = [];
   const syncListeners: ((name: string) => void)[] = [];
   const context = {
     quota: UNLIMITED_QUOTA,
     settings: { datacenter: "dc1", nodeName: "s1" },
     platform: { clock, jobs: new JobSupervisor(clock) },
     logger: { info: noop, warn: (...words: unknown[]) => warnings.push(words) },
-    metrics: { reconcile: { observe: noop }, reconcileMember: { observe: noop } },
+    metrics: {
+      reconcile: { observe: (ms: number) => runs.push(ms) },
+      reconcileMember: { observe: noop },
+    },
     state: bench.store,
     logVersions: { hasMinimum: true },
     members: {
@@ -71,7 +75,7 @@ function createReconciler(bench: StoreHarness, members: readonly Member[], befor
   const reportSync = (name: string): void => {
     for (const listener of syncListeners) listener(name);
   };
-  return { reconciler, clock, peers, warnings, syncRequests, reportSync };
+  return { reconciler, clock, peers, warnings, syncRequests, reportSync, runs };
 }
 
 /**
@@ -112,6 +116,23 @@ async function reconcile(
 }
 
 describe("MemberReconciler", () => {
+  it("scans a large pool once for a burst of member events", async () => {
+    const members = Array.from(
+      { length: 2_000 },
+      (_, at): Member => ({ ...member(OLD), name: `n${at}`, status: "leaving" }),
+    );
+    const { reconciler, clock, runs } = createReconciler(new StoreHarness(), members);
+    await using term = new Scope();
+    for (let event = 0; event < 20; event++) {
+      reconciler.trigger(term);
+      await setImmediate();
+      clock.advanceTo(clock.now() + 1);
+    }
+    assert.equal(runs.length, 1);
+    clock.advanceTo(clock.now() + 100);
+    await until("the later events are handled", () => runs.length === 2);
+  });
+
   for (const [title, status, ttl, isKept] of [
     ["keeps a removed dead server that has a TTL session", "critical", "120s", true],
     ["deregisters a removed dead server whose session has no TTL", "critical", "", false],

@@ -1,5 +1,10 @@
 /** Maximum known members. Far above any real pool; bounds memory under a flood of forged names. */
 export const MEMBERS_MAX = 65_536;
+/**
+ * The longest member list that a lone node passes on. Lone nodes that find each other through it
+ * need that, but the members of a large pool already know each other.
+ */
+export const MAX_REBROADCAST_LIST_LENGTH = 64;
 /** Incarnations are uint32 on the wire. */
 export const INCARNATION_MAX = 0xffff_ffff;
 /**

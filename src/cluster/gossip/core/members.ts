@@ -156,7 +156,9 @@ export function isSameAddress(a: GossipAddress, b: GossipAddress): boolean {
 
 export function areBytesEqual(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   if (a === undefined || b === undefined) return (a?.length ?? 0) === (b?.length ?? 0);
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
+  if (a.length !== b.length) return false;
+  for (let at = 0; at < a.length; at++) if (a[at] !== b[at]) return false;
+  return true;
 }
 
 function isAlive(state: MemberState): boolean {

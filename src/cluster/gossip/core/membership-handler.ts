@@ -1,11 +1,10 @@
 import { assertNever } from "../../../lib/util/assert.ts";
-import { INCARNATION_MAX, MEMBERS_MAX } from "./limits.ts";
+import { INCARNATION_MAX, MAX_REBROADCAST_LIST_LENGTH, MEMBERS_MAX } from "./limits.ts";
 import { areBytesEqual, isSameAddress, type MemberRow, toMember } from "./members.ts";
 import type { AliveMessage, DeadMessage, PushPullNode, SuspectMessage } from "./messages.ts";
 import type { GossipCoreState } from "./state.ts";
 import { SuspicionTimer } from "./suspicion.ts";
 import { computeMaxSuspicionTimeoutMs } from "./timing.ts";
-import type { GossipOptions } from "./types.ts";
 
 const NO_BYTES = new Uint8Array();
 
@@ -62,12 +61,16 @@ export class MembershipMessageHandler {
       );
   }
 
-  /** `isDeferred` is true for a claim that has waited for the failure of the name's holder. */
-  alive(message: AliveMessage, isDeferred = false): void {
+  /**
+   * `isDeferred` is true for a claim that has waited for the failure of the name's holder, and
+   * `isKnownToPool` for a record that needs no rebroadcast.
+   */
+  alive(message: AliveMessage, { isDeferred = false, isKnownToPool = false } = {}): void {
     const { members, self, options, nowMs } = this.#shared;
     if (message.node === self.name && this.#shared.leaving) return;
     if (!areVersionsSane(message.versions) || !isAddress(message.addr) || message.node === "")
       return;
+    if (this.#isRepetition(message.node, message)) return void this.#shared.staleMessages++;
     const reason = options.refuse?.(message);
     if (reason !== undefined)
       return void this.#shared.effects.push({ kind: "refused", name: message.node, reason });
@@ -104,7 +107,7 @@ export class MembershipMessageHandler {
     row.versions = message.versions;
     row.incarnation = message.incarnation;
     members.setState(row, "alive", { nowMs });
-    this.#broadcast(row.name, message);
+    if (!isKnownToPool) this.#broadcast(row.name, message);
     const back = was === "dead" || was === "left";
     if (back) this.#shared.effects.push({ kind: "member", change: "join", member: toMember(row) });
     else if (changed)
@@ -175,7 +178,7 @@ export class MembershipMessageHandler {
     row.claim = undefined;
     if (claim === undefined || options.timing.reclaimMs === 0) return;
     if (nowMs - claim.atMs <= computeMaxSuspicionTimeoutMs(options.timing, members.size))
-      this.alive(claim.message, true);
+      this.alive(claim.message, { isDeferred: true });
   }
 
   declareDead(name: string): void {
@@ -190,21 +193,25 @@ export class MembershipMessageHandler {
    * because other nodes may still be able to reach those members.
    */
   merge(nodes: readonly PushPullNode[], join: boolean): void {
-    const { self, options, effects } = this.#shared;
+    const { self, members, effects } = this.#shared;
     const rejection =
-      findVersionConflict([...this.#shared.members.rows(), ...nodes]) ??
-      (join ? findRejectedNode(nodes, options) : undefined);
+      findVersionConflict([...members.rows(), ...nodes]) ??
+      (join ? this.#findRejectedNode(nodes) : undefined);
     if (rejection !== undefined)
       return void effects.push({
         kind: "merge-refused",
         name: rejection.name,
         reason: rejection.reason,
       });
+    const isKnownToPool = members.aliveCount === 1 && nodes.length > MAX_REBROADCAST_LIST_LENGTH;
     for (const node of nodes) {
       const { state, incarnation, name, addr, port, meta, versions } = node;
       switch (state) {
         case "alive":
-          this.alive({ kind: "alive", incarnation, node: name, addr, port, meta, versions });
+          this.alive(
+            { kind: "alive", incarnation, node: name, addr, port, meta, versions },
+            { isKnownToPool },
+          );
           break;
         case "left":
           this.dead({ kind: "dead", incarnation, node: name, from: name });
@@ -217,6 +224,37 @@ export class MembershipMessageHandler {
           assertNever(state);
       }
     }
+  }
+
+  #findRejectedNode(nodes: readonly PushPullNode[]): { name: string; reason: string } | undefined {
+    const { members, options } = this.#shared;
+    const list: PushPullNode[] = [];
+    for (const node of nodes) {
+      const isRepetition = this.#isRepetition(node.name, node);
+      // The known copy of the metadata has already been decoded.
+      list.push(isRepetition ? { ...node, meta: members.get(node.name)?.meta } : node);
+      if (isRepetition || node.state === "left" || node.state === "dead") continue;
+      const reason = options.refuse?.(node);
+      if (reason !== undefined) return { name: node.name, reason };
+    }
+    const reason = options.refuseList?.(list);
+    return reason === undefined ? undefined : { name: nodes[0]?.name ?? "", reason };
+  }
+
+  /**
+   * Returns whether a record says nothing new about a live peer, which the guard has therefore
+   * admitted before. That is true of almost every record in a push/pull.
+   */
+  #isRepetition(name: string, record: AliveMessage | PushPullNode): boolean {
+    const row = this.#shared.members.get(name);
+    return (
+      row?.state === "alive" &&
+      row !== this.#shared.self &&
+      record.incarnation <= row.incarnation &&
+      record.port === row.port &&
+      areBytesEqual(record.addr, row.ip) &&
+      areBytesEqual(record.meta, row.meta)
+    );
   }
 
   #handleOwnAlive(message: AliveMessage): void {
@@ -296,19 +334,6 @@ function areVersionsSane(versions: Uint8Array | undefined): boolean {
   if (versions === undefined || versions.length < 6) return false;
   const [min = 0, max = 0] = versions;
   return min !== 0 && max !== 0 && min <= max;
-}
-
-function findRejectedNode(
-  nodes: readonly PushPullNode[],
-  { refuse, refuseList }: GossipOptions,
-): { name: string; reason: string } | undefined {
-  for (const node of nodes) {
-    if (node.state === "left" || node.state === "dead") continue;
-    const reason = refuse?.(node);
-    if (reason !== undefined) return { name: node.name, reason };
-  }
-  const reason = refuseList?.(nodes);
-  return reason === undefined ? undefined : { name: nodes[0]?.name ?? "", reason };
 }
 
 interface Versioned {

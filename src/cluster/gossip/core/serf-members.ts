@@ -61,6 +61,8 @@ export class SerfMemberTracker {
   readonly #early = new Map<string, Intent>();
   /** When each name that has no row was last known to have left, or was reaped. */
   readonly #departedAtMs = new Map<string, number>();
+  /** The result of `all`, until a row changes. */
+  #all: readonly SerfMember[] | undefined;
   /** The members that were leaving at the last check. */
   #wereLeaving = new Set<Row>();
   #leavingCheckAtMs = Number.POSITIVE_INFINITY;
@@ -78,8 +80,10 @@ export class SerfMemberTracker {
     return Math.min(this.#reapAtMs, this.#reconnectAtMs, this.#leavingCheckAtMs);
   }
 
+  /** Returns the same array until a member changes. */
   all(): readonly SerfMember[] {
-    return [...this.#rows.values()].map(toSerfMember);
+    this.#all ??= [...this.#rows.values()].map(toSerfMember);
+    return this.#all;
   }
 
   get(name: string): SerfMember | undefined {
@@ -93,14 +97,17 @@ export class SerfMemberTracker {
   }
 
   intents(): Pick<SerfState, "statusLTimes" | "leftMembers"> {
-    const rows = [...this.#rows.values()];
-    return {
-      statusLTimes: new Map(rows.map((row) => [row.name, row.statusLTime])),
-      leftMembers: rows.filter(({ status }) => status === "left").map(({ name }) => name),
-    };
+    const statusLTimes = new Map<string, LamportTime>();
+    const leftMembers: string[] = [];
+    for (const { name, status, statusLTime } of this.#rows.values()) {
+      statusLTimes.set(name, statusLTime);
+      if (status === "left") leftMembers.push(name);
+    }
+    return { statusLTimes, leftMembers };
   }
 
   membership(change: "join" | "leave" | "update", member: Member, nowMs: number): void {
+    this.#all = undefined;
     if (change === "leave") return this.#handleMemberDown(member, nowMs);
     const row = this.#rows.get(member.name) ?? this.#newRow(member.name);
     row.member = member;
@@ -122,6 +129,7 @@ export class SerfMemberTracker {
     const row = this.#rows.get(message.node);
     if (row === undefined) return this.#bufferIntent(message, nowMs);
     if (message.ltime <= row.statusLTime) return false;
+    this.#all = undefined;
     if (message.kind === "join") {
       row.statusLTime = message.ltime;
       if (row.status === "leaving") {
@@ -207,6 +215,7 @@ export class SerfMemberTracker {
     if (chosen !== undefined) {
       // The member ignores an intent that has the same Lamport time as its own.
       if (this.#wereLeaving.has(chosen)) chosen.statusLTime += 1n;
+      this.#all = undefined;
       this.#context.emit({ kind: "reconnect", member: toSerfMember(chosen) });
     }
     this.#wereLeaving = new Set(leaving);
@@ -302,6 +311,7 @@ export class SerfMemberTracker {
 
   #erase(row: Row, nowMs: number): void {
     this.#rows.delete(row.name);
+    this.#all = undefined;
     this.#recordDeparture(row.name, nowMs);
     this.#context.emit({ kind: "member", change: "reap", member: toSerfMember(row) });
     this.#context.emit({ kind: "forget", name: row.name });

@@ -49,7 +49,7 @@ export interface GossipOptions {
   readonly moreBroadcasts: (limitBytes: number) => readonly Uint8Array[];
   /**
    * Returns the reason to reject a member, or `undefined` to admit it. Called for every alive
-   * message and every entry in a join.
+   * message and every entry in a join, unless it repeats the record of a live member.
    */
   readonly refuse?: (member: AliveMessage | PushPullNode) => string | undefined;
   /**

@@ -13,6 +13,7 @@ import {
   decodeStreamMessage,
   encodeStreamMessage,
   MESSAGE_TYPE,
+  type PushPullProgress,
 } from "./memberlist.ts";
 import { GossipMsgpackWriter } from "./pack.ts";
 import { bytesCodec, type Codec, structCodec, uint8Codec } from "./schema.ts";
@@ -154,7 +155,8 @@ export class StreamRejectedError extends WireError {}
  */
 export class StreamReader {
   readonly #decryption: DecryptionParams;
-  #bytes: Buffer = Buffer.alloc(0);
+  readonly #received = new GossipMsgpackWriter(0);
+  readonly #progress: PushPullProgress = { nodes: [], offset: 0 };
   /**
    * Total bytes scanned across all decode attempts. This total is limited because a peer that sends
    * one byte at a time would otherwise cause quadratic work.
@@ -167,18 +169,16 @@ export class StreamReader {
   }
 
   push(chunk: Uint8Array, ended: boolean): StreamMessage | undefined {
-    this.#bytes =
-      this.#bytes.length === 0
-        ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength)
-        : Buffer.concat([this.#bytes, chunk]);
-    if (this.#bytes.length > MAX_DECOMPRESSED_BYTES)
+    this.#received.append(chunk);
+    const bytes = this.#received.bytes();
+    if (bytes.length > MAX_DECOMPRESSED_BYTES)
       throw new WireError(`Cannot read stream: it is longer than ${MAX_DECOMPRESSED_BYTES} bytes`);
-    if (this.#bytes.length < this.#neededBytes && !ended) return undefined;
-    this.#scannedBytes += this.#bytes.length;
+    if (bytes.length < this.#neededBytes && !ended) return undefined;
+    this.#scannedBytes += bytes.length - this.#progress.offset;
     if (this.#scannedBytes > MAX_STREAM_SCAN_BYTES)
       throw new WireError("Cannot read stream: it arrived in too many small chunks");
     try {
-      return this.#read(this.#bytes);
+      return this.#read(bytes);
     } catch (error) {
       if (!(error instanceof TruncatedMessageError) || ended) throw error;
       this.#neededBytes = error.neededBytes;
@@ -190,7 +190,7 @@ export class StreamReader {
     if (bytes[0] === MESSAGE_TYPE.encrypt) return this.#readEncrypted(bytes);
     if (bytes.length > 0 && this.#decryption.keys.length > 0 && this.#decryption.verify)
       throw new StreamRejectedError("Encryption is configured but remote state is not encrypted");
-    if (bytes[0] !== MESSAGE_TYPE.compress) return decodeStreamMessage(bytes);
+    if (bytes[0] !== MESSAGE_TYPE.compress) return decodeStreamMessage(bytes, this.#progress);
     const unpacked = decompressMessage(bytes, MAX_DECOMPRESSED_BYTES);
     return decodeComplete(() => decodeStreamMessage(unpacked));
   }

@@ -190,11 +190,21 @@ export function encodeStreamMessage(message: StreamMessage): Buffer {
   }
 }
 
+/** The part of a truncated push/pull that earlier attempts have decoded. */
+export interface PushPullProgress {
+  readonly nodes: PushPullNode[];
+  /** The offset after the last of `nodes`. */
+  offset: number;
+}
+
 /**
  * Decodes a plain stream message. Throws `TruncatedMessageError` if more bytes are needed, or
- * `WireError` if it is malformed.
+ * `WireError` if it is malformed. An attempt with more bytes resumes at `progress`.
  */
-export function decodeStreamMessage(bytesIn: Uint8Array): StreamMessage {
+export function decodeStreamMessage(
+  bytesIn: Uint8Array,
+  progress: PushPullProgress = { nodes: [], offset: 0 },
+): StreamMessage {
   const from = new GossipMsgpackReader(bytesIn, 1);
   switch (bytesIn[0]) {
     case MESSAGE_TYPE.ping:
@@ -213,13 +223,17 @@ export function decodeStreamMessage(bytesIn: Uint8Array): StreamMessage {
         throw new WireError(
           `Cannot read push/pull: ${header.nodes} nodes are more than ${MAX_PUSH_PULL_NODES}`,
         );
-      const nodes: PushPullNode[] = [];
-      for (let left = header.nodes; left > 0; left--) nodes.push(pushPullNode.read(from));
+      const { nodes } = progress;
+      const rest = new GossipMsgpackReader(bytesIn, Math.max(from.position, progress.offset));
+      while (nodes.length < header.nodes) {
+        nodes.push(pushPullNode.read(rest));
+        progress.offset = rest.position;
+      }
       return {
         kind: "push-pull",
         join: header.join,
         nodes,
-        userState: tail(bytesIn, from.position, header.userStateLength),
+        userState: tail(bytesIn, rest.position, header.userStateLength),
       };
     }
     case undefined:
@@ -251,5 +265,5 @@ const encodeNode = memoizeByObject((node: PushPullNode): Uint8Array => {
 
 function tail(bytesIn: Uint8Array, at: number, length: number): Uint8Array {
   if (at + length > bytesIn.length) throw new TruncatedMessageError(at + length);
-  return Uint8Array.from(bytesIn.subarray(at, at + length));
+  return new Uint8Array(bytesIn.subarray(at, at + length));
 }

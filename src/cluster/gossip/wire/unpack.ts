@@ -23,8 +23,8 @@ export class GossipMsgpackReader {
   }
 
   text(): string {
-    const bytes = this.#blob(false);
-    return bytes === undefined ? "" : bytes.toString("utf8");
+    const from = this.#takeBlob(false);
+    return this.#bytes.toString("utf8", from, this.#at);
   }
 
   /**
@@ -34,8 +34,8 @@ export class GossipMsgpackReader {
   raw(): Uint8Array | undefined {
     const tag = this.#peek();
     if ((tag & 0xf0) === 0x90 || tag === 0xdc || tag === 0xdd) return this.#byteList();
-    const bytes = this.#blob(true);
-    return bytes === undefined || bytes.length === 0 ? undefined : Uint8Array.from(bytes);
+    const from = this.#takeBlob(true);
+    return from === this.#at ? undefined : new Uint8Array(this.#bytes.subarray(from, this.#at));
   }
 
   bool(): boolean {
@@ -120,7 +120,7 @@ export class GossipMsgpackReader {
     else if (tag < 0x90 || tag === 0xde || tag === 0xdf) this.#skipMany(this.map() * 2, depth);
     else if (tag < 0xa0 || tag === 0xdc || tag === 0xdd) this.#skipMany(this.list() ?? 0, depth);
     else if (tag < 0xc0 || (tag >= 0xd9 && tag <= 0xdb) || (tag >= 0xc4 && tag <= 0xc6))
-      this.#blob(true);
+      this.#takeBlob(true);
     else if (tag === 0xca || tag === 0xcb || (tag >= 0xcc && tag <= 0xd3)) this.float();
     else this.#skipExt(tag);
   }
@@ -136,16 +136,16 @@ export class GossipMsgpackReader {
     else throw this.#typeError("a value", tag);
   }
 
-  #blob(allowBin: boolean): Buffer | undefined {
+  /** Moves past a string of bytes, and returns the offset of its first byte. Nil is empty. */
+  #takeBlob(allowBin: boolean): number {
     const tag = this.#byte();
-    if (tag === 0xc0) return undefined;
+    if (tag === 0xc0) return this.#at;
     let length: number;
     if ((tag & 0xe0) === 0xa0) length = tag & 0x1f;
     else if (tag >= 0xd9 && tag <= 0xdb) length = this.#length(tag - 0xd9);
     else if (allowBin && tag >= 0xc4 && tag <= 0xc6) length = this.#length(tag - 0xc4);
     else throw this.#typeError(allowBin ? "bytes" : "text", tag);
-    const from = this.#take(length);
-    return this.#bytes.subarray(from, from + length);
+    return this.#take(length);
   }
 
   #byteList(): Uint8Array | undefined {

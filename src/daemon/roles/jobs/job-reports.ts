@@ -5,6 +5,7 @@ import {
   RecurringTask,
 } from "../../../lib/platform/index.ts";
 import { encodeJobsTag, OVERDUE_JOBS_TAG } from "../../../model/index.ts";
+import type { FaultTagLimiter } from "../membership/fault-tag-limiter.ts";
 
 const REPORT_INTERVAL_MS = 10_000;
 /** Every change of a tag reaches all agents, so a mere change of an error's text waits this long. */
@@ -16,6 +17,7 @@ const RESERVED_TAG_BYTES = 80;
 export function reportOverdueJobs(
   lan: Pick<GossipService, "stopped" | "localMember" | "setTags">,
   { clock, jobs, log }: Pick<Platform, "clock" | "jobs" | "log">,
+  limiter: FaultTagLimiter,
 ): Disposable {
   let reported = { faults: "", at: 0 };
   const report = (): void => {
@@ -27,7 +29,7 @@ export function reportOverdueJobs(
     const isRecent = clock.now() - reported.at < ERROR_UPDATE_INTERVAL_MS;
     if (previous !== undefined && faults === reported.faults && isRecent) return;
     tags.delete(OVERDUE_JOBS_TAG);
-    if (overdue.length > 0) {
+    if (limiter.shouldReport(OVERDUE_JOBS_TAG, overdue.length > 0)) {
       const maxBytes = getFreeTagBytes(tags) - RESERVED_TAG_BYTES;
       tags.set(OVERDUE_JOBS_TAG, encodeJobsTag(overdue, maxBytes));
     }

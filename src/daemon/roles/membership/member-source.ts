@@ -29,67 +29,30 @@ import { broadcastSyncRequest } from "../announcements.ts";
 import type { GossipPools } from "../options.ts";
 
 /**
- * How long the member list is cached. Membership events invalidate the cache immediately, but a
- * member's leaving status and failure duration can be out of date by up to this long.
- */
-const MEMBERS_CACHE_TTL_MS = 50;
-
-/**
  * Provides a server with the LAN pool's members. Includes only members whose tags identify them
  * as agents of this datacenter.
  */
 export class GossipMemberSource implements MemberSource {
   readonly #pools: GossipPools;
   readonly #datacenter: string;
-  readonly #hasRelay: boolean;
   readonly #clock: Pick<Clock, "now">;
-  /**
-   * Converts a pool member to an agent and caches the result. Failed members bypass this cache,
-   * because their result includes the time since the failure.
-   */
-  readonly #convertCached: (member: PoolMember) => { readonly agent: LanPoolMember | undefined };
-  /**
-   * The cached list. Several server components read it on every change, and a pool can have
-   * thousands of members.
-   */
-  #list:
-    | {
-        readonly createdAt: number;
-        readonly from: readonly PoolMember[];
-        readonly agents: readonly LanPoolMember[];
-      }
-    | undefined;
-  /** Whether the list contains a failed member, whose failure duration changes with time. */
-  #hasFailed = false;
+  /** Converts the pool's list. Members and lists that have not changed keep their identity. */
+  readonly #toAgents: (members: readonly PoolMember[]) => readonly LanPoolMember[];
 
   constructor(pools: GossipPools, datacenter: string, clock: Pick<Clock, "now">, hasRelay = false) {
-    this.#hasRelay = hasRelay;
     this.#pools = pools;
     this.#datacenter = datacenter;
     this.#clock = clock;
-    this.#convertCached = memoizeByObject((member) => ({
-      agent: toLanPoolMember(member, datacenter, 0, hasRelay),
+    const convert = memoizeByObject((member: PoolMember) => ({
+      agent: toLanPoolMember(member, datacenter, hasRelay),
     }));
-    pools.lan.onMember(() => {
-      this.#list = undefined;
-    });
+    this.#toAgents = memoizeByObject((members) =>
+      members.map((member) => convert(member).agent).filter((agent) => agent !== undefined),
+    );
   }
 
   members(): readonly LanPoolMember[] {
-    const now = this.#clock.now();
-    if (this.#list === undefined || now - this.#list.createdAt >= MEMBERS_CACHE_TTL_MS) {
-      const from = this.#pools.lan.members();
-      const same = this.#list?.from === from && !this.#hasFailed ? this.#list.agents : undefined;
-      this.#hasFailed = false;
-      this.#list = {
-        createdAt: now,
-        from,
-        agents:
-          same ??
-          from.map((member) => this.#toAgent(member, now)).filter((agent) => agent !== undefined),
-      };
-    }
-    return this.#list.agents;
+    return this.#toAgents(this.#pools.lan.members());
   }
 
   onChange(listener: () => void): Disposable {
@@ -161,13 +124,6 @@ export class GossipMemberSource implements MemberSource {
       awaitForceLeave(wan?.forceLeave(formatWanNodeName(name, this.#datacenter))),
     ]);
   }
-
-  #toAgent(member: PoolMember, now: number): LanPoolMember | undefined {
-    this.#hasFailed ||= member.status === "failed";
-    return member.status === "failed"
-      ? toLanPoolMember(member, this.#datacenter, now, this.#hasRelay)
-      : this.#convertCached(member).agent;
-  }
 }
 
 /**
@@ -177,7 +133,6 @@ export class GossipMemberSource implements MemberSource {
 export function toLanPoolMember(
   member: PoolMember,
   datacenter: string,
-  now: number,
   hasRelay = false,
 ): LanPoolMember | undefined {
   const { name, tags, status, goneSinceMs, ip, port } = member;
@@ -197,8 +152,7 @@ export function toLanPoolMember(
     address: formatAddress(ip, server?.port ?? port),
     server: server !== undefined,
     status,
-    failedForMs:
-      status === "failed" && goneSinceMs !== undefined ? Math.max(0, now - goneSinceMs) : 0,
+    failedAtMs: status === "failed" ? (goneSinceMs ?? 0) : 0,
     version: server?.build ?? "",
     expect: server?.expect ?? 0,
     bootstrap: server?.bootstrap ?? false,

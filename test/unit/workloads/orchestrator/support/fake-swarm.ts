@@ -177,7 +177,7 @@ export class FakeSwarm implements AsyncDisposable {
       address: "10.0.0.1:8301",
       server: false,
       voter: false,
-      failedForMs: 0,
+      failedAtMs: 0,
       version: "",
       expect: 0,
       bootstrap: false,

@@ -312,6 +312,11 @@ export class LocalAgent implements AsyncDisposable {
     this.#sync.serverUp();
   }
 
+  /** Starts a full sync that the leader has requested of this agent alone. */
+  syncNow(): void {
+    this.#sync.syncNow();
+  }
+
   /** Stops writing to the catalog, so that the node is not registered again after it has left. */
   stopSync(): void {
     this.#sync[Symbol.dispose]();

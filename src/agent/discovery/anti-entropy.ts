@@ -163,11 +163,20 @@ export class AntiEntropy implements Disposable {
    * called when the agent's tokens change.
    */
   serverUp(): void {
-    const ms = this.#splayMs();
     this.#readFromLeader = true;
     this.#waiters.recordAnswer();
+    // An election brings several such events. Taking the earliest of several random delays would
+    // crowd the pool's syncs into the start of the window.
+    const isDueSoon = this.#dueAt - this.#options.platform.clock.now() < this.#splayWindowMs();
     if (this.#running) this.#serverUpDuringSync = true;
-    else this.#scheduleFullSync(ms);
+    else if (!isDueSoon) this.#scheduleFullSync(this.#splayMs());
+  }
+
+  /** Starts a full sync with the leader, for a reason that does not concern the whole pool. */
+  syncNow(): void {
+    this.#readFromLeader = true;
+    this.#waiters.recordAnswer();
+    this.#scheduleFullSync(0);
   }
 
   [Symbol.dispose](): void {
@@ -313,13 +322,12 @@ export class AntiEntropy implements Disposable {
    * pool do not all query the new server simultaneously. The delay is negligible in a small pool.
    */
   #splayMs(): number {
-    const { members, platform } = this.#options;
-    return platform.random.int(
-      Math.max(
-        1,
-        Math.min(SERVER_JOIN_SYNC_JITTER_MS * this.#scale(), members() * SYNC_JITTER_PER_MEMBER_MS),
-      ),
-    );
+    return this.#options.platform.random.int(this.#splayWindowMs());
+  }
+
+  #splayWindowMs(): number {
+    const proportionalMs = this.#options.members() * SYNC_JITTER_PER_MEMBER_MS;
+    return Math.max(1, Math.min(SERVER_JOIN_SYNC_JITTER_MS * this.#scale(), proportionalMs));
   }
 
   #scale(): number {

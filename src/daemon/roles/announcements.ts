@@ -24,9 +24,9 @@ export function broadcastSyncRequest(lan: GossipService, names: readonly string[
   for (const payload of asksAll ? [Buffer.alloc(0)] : payloads) lan.fireEvent(SYNC_EVENT, payload);
 }
 
-/** Returns whether an event asks the agent with this name to run a full sync. */
-export function isSyncRequest({ name, payload }: GossipUserEvent, nodeName: string): boolean {
-  return name === SYNC_EVENT && ["", nodeName].includes(Buffer.from(payload).toString());
+/** Returns the agent that an event asks for a full sync, `""` for all, or `undefined` for none. */
+export function getSyncAddressee({ name, payload }: GossipUserEvent): string | undefined {
+  return name === SYNC_EVENT ? Buffer.from(payload).toString() : undefined;
 }
 
 /**

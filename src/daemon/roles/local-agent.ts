@@ -5,7 +5,7 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { withDefaultToken } from "./access/default-token.ts";
-import { isSyncRequest } from "./announcements.ts";
+import { getSyncAddressee } from "./announcements.ts";
 import { loadCheckTlsIdentity } from "./https.ts";
 import { CatalogRemovalNotifier } from "./membership/removal-notifier.ts";
 import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
@@ -53,7 +53,9 @@ export async function startLocalAgent(
     scope.use(
       pools.lan.onEvent((event) => {
         CatalogRemovalNotifier.receive(event, config.nodeName, local);
-        if (isSyncRequest(event, config.nodeName)) local.serverUp();
+        const addressee = getSyncAddressee(event);
+        if (addressee === "") local.serverUp();
+        else if (addressee === config.nodeName) local.syncNow();
       }),
     );
   if (config.agent.externalChecks) {

@@ -285,6 +285,27 @@ describe("anti-entropy", () => {
     );
   });
 
+  it("draws one delay for several server events in a large pool, but syncs at once if asked alone", async () => {
+    let isFirstDraw = true;
+    const int = (below: number): number => (isFirstDraw ? below - 1 : 0);
+    const { agent, catalog, clock } = await startAgent({ int, members: 5_000 });
+    await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);
+    await clock.pass(0);
+    catalog.services.clear();
+    agent.serverUp();
+    isFirstDraw = false;
+    agent.serverUp();
+    await clock.pass(20_000);
+    assert.equal(catalog.services.size, 0);
+    await clock.pass(1_000);
+    assert.equal(catalog.services.size, 1);
+    catalog.services.clear();
+    isFirstDraw = true;
+    agent.syncNow();
+    await clock.pass(0);
+    assert.equal(catalog.services.size, 1);
+  });
+
   it("rewrites the service and runs a full sync when a check is rejected for an unknown service", async () => {
     const { agent, catalog, clock } = await startAgent();
     for (const name of ["db", "web"])

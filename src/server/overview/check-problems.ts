@@ -8,7 +8,6 @@ import {
   type ClusterProblem,
   explain,
   getProblemId,
-  type InstanceWithChecks,
   isHttpOrTcpCheck,
   isMaintenanceCheck,
   isManagedInstance,
@@ -33,6 +32,8 @@ interface CheckEvidence {
   readonly nodes: readonly OverviewNode[];
   /** Whether to skip the checks of tasks, because the orchestrator reports them. */
   readonly omitsTasks: boolean;
+  /** If not empty, no other service is assessed. */
+  readonly onlyService: string;
   readonly canRead: (resource: "node" | "service", name: string) => boolean;
 }
 
@@ -54,8 +55,15 @@ export function* listCheckProblems(
     yield;
   }
   const problems = [...byId.values()];
+  const affectedNodes = new Set<string>();
+  for (const { node } of [...evidence.failing, ...faults.keys()]) {
+    affectedNodes.add(node.toLowerCase());
+    yield;
+  }
+  const onlyService = evidence.onlyService.toLowerCase();
   for (const service of yield* listAffectedServices(view, faults, evidence)) {
-    const problem = yield* assessService(view, service, faults, evidence);
+    if (onlyService !== "" && service.toLowerCase() !== onlyService) continue;
+    const problem = yield* assessService(view, service, { faults, affectedNodes, canRead });
     if (problem !== undefined) problems.push(problem);
   }
   for (const loss of view.catalog.listLostServices()) {
@@ -149,6 +157,12 @@ function* listAffectedServices(
   return names.values();
 }
 
+interface ServiceEvidence extends Pick<CheckEvidence, "canRead"> {
+  readonly faults: Faults;
+  /** The nodes that have a fault or a failing check, in lower case. */
+  readonly affectedNodes: ReadonlySet<string>;
+}
+
 /**
  * Returns a service's worst fault with its number of ready instances. The problem is critical if no
  * instance is ready, and one that is not in maintenance mode has failed.
@@ -156,22 +170,24 @@ function* listAffectedServices(
 function* assessService(
   view: StateStore,
   service: string,
-  faults: Faults,
-  { canRead }: CheckEvidence,
+  { faults, affectedNodes, canRead }: ServiceEvidence,
 ): Generator<void, ClusterProblem | undefined> {
   let worst: ClusterProblem | undefined;
   let hasCriticalCheck = false;
   const counts = { Ready: 0, Desired: 0 };
   const query = { service, connect: false, tags: [], nodeMeta: {} };
   yield* visitRows(
-    (scan) => view.health.serviceNodes(query, undefined, scan),
+    (scan) => view.catalog.serviceNodes(query, undefined, scan),
     (instance) => {
       if (!canRead("node", instance.node.node) || !canRead("service", instance.service.service))
         return;
       counts.Desired++;
-      hasCriticalCheck ||= instance.checks.some((check) => isOwnCriticalFault(faults.get(check)));
-      if (instance.checks.every(({ status }) => status !== "critical")) counts.Ready++;
-      for (const fault of listInstanceFaults(instance, faults)) worst = mergeFaults(worst, fault);
+      // Few of a large service's instances are affected, and reading their checks is the main cost.
+      const isAffected = affectedNodes.has(instance.node.node.toLowerCase());
+      const checks = isAffected ? view.health.listInstanceChecks(instance.service) : [];
+      hasCriticalCheck ||= checks.some((check) => isOwnCriticalFault(faults.get(check)));
+      if (checks.every(({ status }) => status !== "critical")) counts.Ready++;
+      for (const fault of listInstanceFaults(checks, faults)) worst = mergeFaults(worst, fault);
     },
   );
   if (worst === undefined) return undefined;
@@ -190,10 +206,7 @@ function isOwnCriticalFault(fault: ClusterProblem | undefined): boolean {
  * Returns an instance's own faults, and the critical faults of its node as effects. The instance's
  * own maintenance explains them all.
  */
-function listInstanceFaults(
-  { checks }: InstanceWithChecks,
-  faults: Faults,
-): readonly ClusterProblem[] {
+function listInstanceFaults(checks: readonly Check[], faults: Faults): readonly ClusterProblem[] {
   const maintenance = checks.filter(({ checkId }) => isMaintenanceCheck(checkId));
   const own = maintenance.filter(({ serviceId }) => serviceId !== "");
   const isInMaintenance = maintenance.length > 0;

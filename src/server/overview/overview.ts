@@ -87,6 +87,12 @@ interface Visibility {
   readonly canReadOperator: boolean;
 }
 
+interface Inspection extends Visibility {
+  readonly evidence: StoreEvidence;
+  /** The only service whose problems the caller needs, or empty for all. */
+  readonly service: string;
+}
+
 const FULL_VISIBILITY: Visibility = { canRead: () => true, canReadOperator: true };
 
 /**
@@ -139,7 +145,12 @@ export async function readClusterOverview(
     ...(authorizer ? filterLeaderProblems(authorizer, leaderProblems) : leaderProblems),
   ];
   const found = await context.computedReads.run(queued, () =>
-    inspectCluster(context, summary, otherProblems, { canRead, canReadOperator, evidence }),
+    inspectCluster(context, summary, otherProblems, {
+      canRead,
+      canReadOperator,
+      evidence,
+      service,
+    }),
   );
   const problems =
     service === ""
@@ -226,6 +237,7 @@ export async function listClusterProblems(
   const { problems } = await inspectCluster(context, summary, leaderProblems, {
     ...FULL_VISIBILITY,
     evidence: getLocalEvidence(context),
+    service: "",
   });
   return new TimeSlicer(context.platform.clock).drive(mapInSteps(problems, shortenMessage));
 }
@@ -235,7 +247,7 @@ async function inspectCluster(
   context: ServerContext,
   summary: WorkloadSummary | undefined,
   otherProblems: readonly ClusterProblem[],
-  { canRead, canReadOperator, evidence }: Visibility & { readonly evidence: StoreEvidence },
+  { canRead, canReadOperator, evidence, service }: Inspection,
 ): Promise<{
   readonly quorum: OverviewQuorum;
   readonly nodes: readonly OverviewNode[];
@@ -267,6 +279,7 @@ async function inspectCluster(
       nodes,
       canRead,
       omitsTasks: summary !== undefined,
+      onlyService: service,
     }),
   );
   const quotaProblems = otherProblems.filter(isQuotaProblem);

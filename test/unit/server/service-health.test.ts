@@ -36,6 +36,7 @@ async function listProblems(
     flapping: [],
     nodes: nodes as OverviewNode[],
     omitsTasks: true,
+    onlyService: "",
     canRead: (_resource, name) => name !== hidden,
   });
   return new TimeSlicer(realClock).drive(steps);

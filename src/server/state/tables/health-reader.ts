@@ -44,6 +44,11 @@ export class HealthReader {
     return findCheck(this.#source.tables, node, checkId);
   }
 
+  /** Returns the checks of an instance's node, followed by its own. */
+  listInstanceChecks(instance: ServiceInstance): readonly Check[] {
+    return listInstanceChecks(this.#source.tables, instance);
+  }
+
   /** Lists the active maintenance of the nodes and instances that are not in the catalog. */
   listAbsentMaintenance(): readonly MaintenanceDecision[] {
     return this.#source.tables.maintenance.by.absent.valuesUnder("");

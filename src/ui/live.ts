@@ -8,6 +8,7 @@ import {
   ResponseError,
   STORE_PATHS,
 } from "./api.ts";
+import { RefreshPacer } from "./refresh-pacer.ts";
 import { Store, setEntry } from "./store.ts";
 
 /** A page's data and the outcome of the last attempt to refresh it. */
@@ -130,21 +131,25 @@ async function follow(
   let index = "";
   const isAlone = others.length === 0;
   const waitMs = isAlone ? WAIT_ALONE_MS : WAIT_MS;
+  const pacer = new RefreshPacer();
   while (!signal.aborted) {
     await waitUntilVisible(signal);
+    const startedAt = performance.now();
     try {
       const waited = await (index === ""
         ? read(first, signal)
         : read(addParameter(first, `index=${index}&wait=${waitMs}ms`), signal, waitMs));
       const responses: unknown[] = [waited.value];
       for (const other of others) responses.push(await readOptional(other, signal));
+      const minPauseMs = pacer.recordRefresh(performance.now() - startedAt, index !== "");
       // The index goes backwards when the agent restarts. Reset it so that the next query does not
       // block.
       const nextIndex = waited.headers.get("X-Consul-Index") ?? "";
       index = Number(nextIndex) < Number(index) ? "" : nextIndex;
       if (!signal.aborted) onData(responses);
       if (interval === "once") return;
-      await sleepUnlessAborted(interval ?? (index === "" && isAlone ? RETRY_MS : PAUSE_MS), signal);
+      const pauseMs = interval ?? (index === "" && isAlone ? RETRY_MS : PAUSE_MS);
+      await sleepUnlessAborted(Math.max(pauseMs, minPauseMs), signal);
     } catch (error) {
       if (signal.aborted) return;
       index = "";

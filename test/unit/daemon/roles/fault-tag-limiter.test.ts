@@ -13,7 +13,10 @@ const TAG = "fault";
 function countReports(size: number, faulty: number, rounds: number): readonly number[] {
   const random = { int: createSeededRandom(1) };
   const build = (hasTag: boolean): PoolMember =>
-    ({ status: "alive", tags: new Map(hasTag ? [[TAG, "1"]] : []) as PoolMember["tags"] }) as PoolMember;
+    ({
+      status: "alive",
+      tags: new Map(hasTag ? [[TAG, "1"]] : []) as PoolMember["tags"],
+    }) as PoolMember;
   let members = Array.from({ length: size }, () => build(false));
   const limiters = members.slice(0, faulty).map((_, at) => {
     const lan = { members: () => members, localMember: () => members[at] ?? assert.fail() };

@@ -80,6 +80,7 @@ const FEATURES = {
       "clusters/undo": "keep",
     },
   },
+  "differences of lists": { since: 12, rpcFields: { "*/options.held": "keep" } },
   "agent findings": {
     since: 12,
     rpcFields: {

@@ -39,6 +39,7 @@ export * from "./operator.ts";
 export * from "./options.ts";
 export * from "./pages.ts";
 export * from "./reads/answers.ts";
+export * from "./reads/list-formats.ts";
 export * from "./registration-ids.ts";
 export * from "./removals.ts";
 export * from "./resource-methods.ts";

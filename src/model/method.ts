@@ -9,7 +9,13 @@ import {
   stringSchema,
 } from "../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
-import type { AnswerTracking, ReadOptions, ReadResponse, WriteOptions } from "./options.ts";
+import type {
+  AnswerTracking,
+  HeldVersion,
+  ReadOptions,
+  ReadResponse,
+  WriteOptions,
+} from "./options.ts";
 import { writeIdSchema } from "./writes/ids.ts";
 
 /**
@@ -125,6 +131,7 @@ export const readOptionsSchema = record<ReadOptions>({
   filter: stringSchema,
   acceptsPages: optional(booleanSchema),
   tracking: optional(record<AnswerTracking>({ tracker: stringSchema, id: nonNegativeIntSchema })),
+  held: optional(record<HeldVersion>({ version: stringSchema, rowHashes: optional(stringSchema) })),
 });
 export const writeOptionsSchema: Schema<WriteOptions> = record<Omit<WriteOptions, "callerKey">>({
   writeId: optional(writeIdSchema),

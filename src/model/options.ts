@@ -1,3 +1,4 @@
+import type { ListEdit } from "../lib/util/list-edits.ts";
 import type { PageStream } from "../lib/util/page-stream.ts";
 import type { CallerKey, WriteId } from "./writes/ids.ts";
 
@@ -9,6 +10,21 @@ export interface AnswerTracking {
   readonly tracker: string;
   /** The agent's number for the answer. */
   readonly id: number;
+}
+
+/** The copy of a list that an agent holds. See `lib/platform/list-versions.ts`. */
+export interface HeldVersion {
+  readonly version: string;
+  /** The joined hashes of its rows, for a server that does not know the version. */
+  readonly rowHashes?: string | undefined;
+}
+
+/** Says how a result differs from the list that the agent holds. */
+export interface ListChanges {
+  /** The version of the result. */
+  readonly version: string;
+  /** In ascending order. Absent if the agent must repeat the read with its `rowHashes`. */
+  readonly edits?: readonly ListEdit[] | undefined;
 }
 
 /** Options common to all reads. */
@@ -44,6 +60,8 @@ export interface ReadOptions {
    */
   readonly acceptsPages?: boolean;
   readonly tracking?: AnswerTracking | undefined;
+  /** Lets the server respond with `ReadMeta.changes`. */
+  readonly held?: HeldVersion | undefined;
 }
 
 export interface WriteOptions {
@@ -78,6 +96,8 @@ export interface ReadMeta {
   readonly filteredByAcls?: true;
   /** Set if the server has accepted the request's `tracking`. */
   readonly isTracked?: true;
+  /** If set, the response has only the rows that the held list lacks. */
+  readonly changes?: ListChanges;
   /**
    * For a key listing that is sent in pages and reaches its `limit`: the key of the row before the
    * last. The caller needs it for a header before the last page arrives.

@@ -42,6 +42,7 @@ import { checkServerReadiness } from "./readiness.ts";
 import { AnswerTrackers } from "./reads/answer-trackers.ts";
 import { BlockingQueryManager } from "./reads/blocking.ts";
 import { LiveServerCondition } from "./reads/condition.ts";
+import { ListDifferences } from "./reads/differences/index.ts";
 import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
 import { findRelay } from "./relay.ts";
@@ -137,7 +138,8 @@ export function createServer(options: ServerOptions): Server {
   const leaderDeps = { ...startLeaderTasks(context, options, scope, restoreFile), streams };
   scope.use(registerHealthMetrics(leaderDeps));
   const { readFloors } = options;
-  const reads = new ReadRouter(context, { forwarder, blocking, streams, readFloors });
+  const differences = scope.use(new ListDifferences(context, streams));
+  const reads = new ReadRouter(context, { forwarder, blocking, streams, differences, readFloors });
   const executions = new PreparedQueryExecutor(context, reads, options.datacenters);
   const snapshots = new SnapshotEndpoint(
     { ...leaderDeps, files: options.snapshotFiles },

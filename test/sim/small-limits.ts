@@ -30,6 +30,12 @@ export const SMALL_LIMITS: Readonly<Record<string, LimitValues>> = {
     },
     "cluster/rpc/limits.ts": { PAGE_WINDOW: [1, 3] },
     "lib/util/split-by-size.ts": { PAGE_BYTES: [1, 1_024] },
+    "agent/answers/limits.ts": { MIN_HELD_LIST_BYTES: [1, 1_024], MAX_HELD_PAGE_ROWS: [1, 3] },
+    "server/reads/differences/limits.ts": {
+      ROWS_PER_LIST_STEP: [1, 3],
+      MAX_RETAINED_LIST_STATES: [1, 4],
+      MAX_DIFFERENCE_BYTES: [1_024, 16_384],
+    },
   },
   "small-batches": {
     "cluster/raft/core/limits.ts": { MAX_APPEND_ENTRIES: [1, 4], MAX_APPEND_BYTES: [64, 4_096] },

@@ -2,8 +2,11 @@
 import { observeOutcome } from "../../lib/util/async/maybe-async.ts";
 import {
   type Answer,
+  type FetchedAnswer,
   getPageFormat,
   interceptCalls,
+  isListMethod,
+  type ListRequest,
   type MethodName,
   type MethodRequest,
   type PagedMethodName,
@@ -13,6 +16,7 @@ import {
   RPC_METHODS,
   type RpcBackend,
 } from "../../model/index.ts";
+import { copyResponse, isSingleUse, KeptPages } from "./lists/kept-pages.ts";
 import type { AnswerStore } from "./store.ts";
 
 type Response = ReadResponse<unknown>;
@@ -39,6 +43,23 @@ function changesAnswers(method: MethodName, request: object): boolean {
   if (RPC_METHODS[method].answers !== "changed") return false;
   const { ops } = request as Partial<MethodRequest<"Txn.Apply">>;
   return ops === undefined || ops.some(({ kind }) => kind !== "kv");
+}
+
+/**
+ * Reads the lists of the servers through the store, which asks only for differences, and shares
+ * blocking queries. It skips a read if `isLocal` says that the agent's own state serves it.
+ */
+export function followLists(
+  backend: RpcBackend,
+  store: AnswerStore,
+  isLocal: (options: ReadOptions) => boolean = () => false,
+): RpcBackend {
+  return interceptCalls(backend, (method, request, onCancel) => {
+    if (!isListMethod(method) || isLocal((request as ListRequest).options))
+      return backend.call(method, request, onCancel);
+    // The casts are safe because the request and the response belong to the method.
+    return store.readList({ backend, method, request: request as ListRequest, onCancel }) as never;
+  });
 }
 
 /** Serves the stale reads of the catalog and of health from the store. Each must have its token. */
@@ -71,16 +92,22 @@ function createQuestion(
     async fetch(tracking) {
       const tracked = { ...request, options: { ...request.options, tracking } };
       const response = (await backend.call(method, tracked, onCancel)) as Response;
-      const { value, meta, more } = response;
-      const rows = value === undefined ? 0 : getPageFormat(method).countRows(value);
-      return { value: response, rows, meta, isSingleUse: more !== undefined };
+      return toFetchedResponse(method, response);
     },
   };
 }
 
+function toFetchedResponse(method: PagedMethodName, response: Response): FetchedAnswer<Response> {
+  const { value, meta, more } = response;
+  const rows = value === undefined ? 0 : getPageFormat(method).countRows(value);
+  const bytes = more instanceof KeptPages ? more.bytes : undefined;
+  return { value: response, rows, bytes, meta, isSingleUse: isSingleUse(response) };
+}
+
 /** Returns the response with its age, which `X-Consul-LastContact` reports. */
-function toResponse({ value: response, stalenessMs, watch }: Answer<Response>): Response {
+function toResponse({ value, stalenessMs, watch }: Answer<Response>): Response {
+  const response = copyResponse(value);
   if (watch === undefined) return response;
   const meta = { ...response.meta, knownLeader: true, lastContactMs: Math.floor(stalenessMs) };
-  return { value: response.value, meta };
+  return response.more ? { ...response, meta } : { value: response.value, meta };
 }

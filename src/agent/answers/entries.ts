@@ -121,7 +121,8 @@ export class EntryTable {
   place(entry: Entry, asker: Question<unknown>["asker"]): void {
     const { answer, key } = entry;
     const rows = answer?.rows ?? 0;
-    const bytes = Math.max(estimateSizeBySampling(answer?.value), rows * MIN_ROW_BYTES);
+    const bytes =
+      answer?.bytes ?? Math.max(estimateSizeBySampling(answer?.value), rows * MIN_ROW_BYTES);
     if (entry.space !== undefined) this.#spaces[entry.space].delete(key);
     entry.space = asker === "dns" && rows === 0 ? "empty" : asker;
     const space = this.#spaces[entry.space];

@@ -1,3 +1,3 @@
-export { reportOwnChanges, serveKeptAnswers } from "./backends.ts";
+export { followLists, reportOwnChanges, serveKeptAnswers } from "./backends.ts";
 export type { CatalogFloor } from "./lease.ts";
 export { AnswerStore } from "./store.ts";

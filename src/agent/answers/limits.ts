@@ -17,3 +17,19 @@ export const LARGE_ANSWER_REUSE_MS = 1_000;
 export const FIRST_REFETCH_DELAY_MS = 900;
 /** A server stores the answer to a question that is asked twice within this time. */
 export const REPEAT_WINDOW_MS = 10_000;
+
+/**
+ * An agent holds the lists within these estimated sizes. A smaller one has about 30 instances or 300
+ * small keys, and is sent whole more cheaply than it is compared.
+ */
+export const MIN_HELD_LIST_BYTES = 64 * 1024;
+export const MAX_HELD_LIST_BYTES = 32 * MIB;
+export const MAX_HELD_LISTS_BYTES = 64 * MIB;
+/** A list is forgotten after this time without a read. It exceeds a blocking query's usual limit. */
+export const HELD_LIST_IDLE_MS = 15 * 60_000;
+/** A change costs the agent one page, which has about this size or this many rows. */
+export const HELD_PAGE_BYTES = 128 * 1024;
+export const MAX_HELD_PAGE_ROWS = 256;
+/** A listing that came in one piece stays one page up to these sizes, until it changes. */
+export const MAX_UNSPLIT_LIST_BYTES = 2 * MIB;
+export const MAX_UNSPLIT_LIST_ROWS = 2_048;

@@ -5,10 +5,12 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type Answer,
   type Answers,
+  DEFAULT_QUERY_WAIT_MS,
   type FetchedAnswer,
   type LastAnswer,
   MAX_SMALL_LOOKUP_ROWS,
   type Question,
+  type ReadResponse,
   toFetchedAnswer,
 } from "../../model/index.ts";
 import { type Entry, EntryTable, type NumberedAnswer } from "./entries.ts";
@@ -19,10 +21,14 @@ import {
   REPEAT_WINDOW_MS,
   SERVER_ANSWER_BYTES_FACTOR,
 } from "./limits.ts";
+import { HeldLists, type ListCall } from "./lists/held-lists.ts";
+import { SharedQueries } from "./lists/shared-queries.ts";
 
 export interface AnswerStoreOptions {
   readonly clock: Clock;
   readonly isServer: boolean;
+  /** The wait of a blocking query that specifies none. */
+  readonly defaultWaitMs?: number;
   readonly isOutage: Answers["isOutage"];
   /** Absent if no server can track answers, as during a migration from Consul. */
   readonly servers: Omit<AnswerLeaseOptions, "clock"> | undefined;
@@ -36,9 +42,18 @@ export class AnswerStore implements Answers, Disposable {
   readonly #lease: AnswerLease | undefined;
   /** Set on a server. */
   readonly #repeats: CacheAdmissionFilter | undefined;
+  readonly #lists: HeldLists;
+  readonly #queries: SharedQueries;
   #fetchCount = 0;
 
-  constructor({ clock, isServer, isOutage, servers }: AnswerStoreOptions) {
+  constructor(options: AnswerStoreOptions) {
+    const { clock, isServer, isOutage, servers, defaultWaitMs = DEFAULT_QUERY_WAIT_MS } = options;
+    this.#lists = new HeldLists(clock);
+    this.#queries = new SharedQueries({
+      clock,
+      defaultWaitMs,
+      read: (call) => this.#lists.read(call),
+    });
     this.isOutage = isOutage;
     this.#clock = clock;
     this.#repeats = isServer && servers ? new CacheAdmissionFilter() : undefined;
@@ -118,6 +133,11 @@ export class AnswerStore implements Answers, Disposable {
     this.#entries.deleteIf((entry) => entry.token === token && !entry.isTracked);
   }
 
+  /** Reads a list from the servers, with as few requests and rows as possible. */
+  readList(call: ListCall): Promise<ReadResponse<unknown>> {
+    return call.request.options.minIndex > 0 ? this.#queries.wait(call) : this.#lists.read(call);
+  }
+
   /** Makes the next answers include a write that the servers have just accepted from this agent. */
   recordOwnChange(): void {
     this.#lease?.recordOwnChange();
@@ -125,6 +145,7 @@ export class AnswerStore implements Answers, Disposable {
 
   [Symbol.dispose](): void {
     this.#lease?.[Symbol.dispose]();
+    this.#lists[Symbol.dispose]();
   }
 
   /** Waits for the running fetch. Starts another if there is none, or if that one is late. */

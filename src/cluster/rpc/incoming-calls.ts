@@ -11,6 +11,7 @@ import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import {
   getMorePages,
   isPagedMethod,
+  type ReadResponse,
   RPC_METHODS,
   type RpcBackend,
   SENDING_AGENT,
@@ -176,10 +177,11 @@ export class IncomingCalls {
   async #respondInPages(id: number, response: object, more: PageStream<unknown>): Promise<void> {
     using _ = more;
     const { outbox, clock } = this.#options;
-    const { encode } = this.#running.get(id)?.form?.pages ?? PLAIN_PAGES;
+    const form = this.#running.get(id)?.form;
+    const { encode } = form?.pages ?? PLAIN_PAGES;
     const isPacked = isStateRead(response);
-    const first = isPacked ? { value: undefined, firstPage: encode(response.value) } : undefined;
-    const reply = encodeMessage([id, { ...response, ...first, more: undefined }, true], "Answer");
+    const head = isPacked ? packFirstPage(response, form) : response;
+    const reply = encodeMessage([id, { ...head, more: undefined }, true], "Answer");
     using _list = isPacked ? this.#pageSender.openList() : undefined;
     const out = new OutgoingPages(more, isPacked ? encode : encodeMsgpack, this.#pageSender);
     this.#downloads.set(id, out);
@@ -278,7 +280,10 @@ export class IncomingCalls {
     const form = this.#running.get(id)?.form;
     if (!this.#running.delete(id) || this.#closed) return;
     try {
-      this.#options.outbox.bulk(FRAME_KIND.reply, this.#replies.write(id, value, form));
+      const reply = hasListChanges(value)
+        ? encodeMessage([id, packFirstPage(value, form)], "Answer")
+        : this.#replies.write(id, value, form);
+      this.#options.outbox.bulk(FRAME_KIND.reply, reply);
     } catch (error) {
       this.#fail(id, error);
       return;
@@ -369,6 +374,20 @@ export class IncomingCalls {
       .finally(() => this.#uploads.delete(id))
       .catch(noop);
   }
+}
+
+/** Reports whether a response has the differences of a list, which many connections send alike. */
+function hasListChanges(response: unknown): response is ReadResponse<unknown> {
+  return isStateRead(response) && (response as ReadResponse<unknown>).meta.changes !== undefined;
+}
+
+/** Replaces a read's value with its encoding as a page, which all connections share. */
+function packFirstPage(
+  response: { readonly value: unknown },
+  form: ResponseForm | undefined,
+): object {
+  const firstPage = (form?.pages ?? PLAIN_PAGES).encode(response.value);
+  return { ...response, value: undefined, firstPage };
 }
 
 function noop(): void {

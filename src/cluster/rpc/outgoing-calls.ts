@@ -11,6 +11,7 @@ import {
   getCaller,
   isPagedMethod,
   type MethodName,
+  type ReadMeta,
   type ReadOptions,
   RPC_METHODS,
   type StreamingRpcMethods,
@@ -284,6 +285,9 @@ export class OutgoingCalls {
 
   /** Returns the response to a call whose reply has no pages. */
   #unpack({ form }: PendingCall, fields: unknown): unknown {
+    const { firstPage, meta } = (fields ?? {}) as { firstPage?: Uint8Array; meta?: ReadMeta };
+    if (firstPage !== undefined)
+      return { value: (form?.pages ?? PLAIN_PAGES).decode(firstPage), meta };
     if (form === undefined || !Array.isArray(fields)) return fields;
     if (this.#lastUnpacked?.fields === fields) return this.#lastUnpacked.response;
     const response = form.unpack(fields);

@@ -1,12 +1,18 @@
 import {
   AnswerStore,
   type CatalogFloor,
+  followLists,
   reportOwnChanges,
   serveKeptAnswers,
 } from "../../agent/answers/index.ts";
 import type { LocalAgent } from "../../agent/discovery/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { type Answers, interceptCalls, type RpcBackend } from "../../model/index.ts";
+import {
+  type Answers,
+  interceptCalls,
+  type ReadOptions,
+  type RpcBackend,
+} from "../../model/index.ts";
 import { ReadFloor, repeatWrites } from "../../server/index.ts";
 import type { Relay } from "../migration/index.ts";
 import { withDefaultToken } from "./access/default-token.ts";
@@ -58,8 +64,11 @@ export async function openAgentBackends(
   // During a migration, the calls go to Consul.
   const isOutage = (): boolean => !relay && store instanceof RemoteBackend && store.isOutage;
   const answers = scope.use(createAnswerStore(options, relay ? undefined : store, isOutage));
+  const isLocal = ({ datacenter }: ReadOptions): boolean =>
+    config.server && (datacenter === "" || datacenter === config.datacenter);
+  const following = relay?.backend ?? followLists(repeating, answers, isLocal);
   // All callers share one rate limit, so it lies inside the wrappers that differ between them.
-  const common = live.withRateLimit(reportOwnChanges(relay?.backend ?? repeating, answers));
+  const common = live.withRateLimit(reportOwnChanges(following, answers));
   // Each kind of caller has its own default token.
   const withToken = (backend: RpcBackend, getToken: () => string): RpcBackend =>
     config.access.enabled ? withDefaultToken(backend, getToken) : backend;
@@ -99,5 +108,11 @@ function createAnswerStore(
     raise: (fetchPosition) => floors.raise("catalog", fetchPosition),
   };
   const servers = backend && { backend, floor };
-  return new AnswerStore({ clock: platform.clock, isServer: config.server, isOutage, servers });
+  return new AnswerStore({
+    clock: platform.clock,
+    isServer: config.server,
+    defaultWaitMs: config.defaultQueryTimeMs,
+    isOutage,
+    servers,
+  });
 }

@@ -19,6 +19,7 @@ export {
   getListBudget,
   runPageStep,
   runPageSteps,
+  startPageSteps,
   streamPages,
 } from "./event-loop/page-scheduler.ts";
 export { createStallLogger } from "./event-loop/stall-log.ts";
@@ -71,6 +72,14 @@ export {
   METRICS_INTERVAL_MS,
   TIME_SLICE_MS,
 } from "./limits.ts";
+export {
+  getListVersion,
+  hashRow,
+  MAX_VERSIONED_ROWS,
+  ROW_HASH_LENGTH,
+  type RowHash,
+  splitRowHashes,
+} from "./list-versions.ts";
 export { findLogLevel, formatLogJson, formatLogLine, toLogFields } from "./logging/log-format.ts";
 export { SaturationLog } from "./logging/saturation-log.ts";
 export type { MetricFilterRules } from "./metrics/metric-filter.ts";

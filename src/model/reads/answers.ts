@@ -86,6 +86,8 @@ export const ANSWER_METHODS = {
 export interface FetchedAnswer<T> {
   readonly value: T;
   readonly rows: number;
+  /** The estimated memory of the value, if the asker knows it. */
+  readonly bytes?: number | undefined;
   /** Absent if the value stands for an error, such as an unknown datacenter. */
   readonly meta?: ReadMeta | undefined;
   /** Set if the value can be used only once, as a stream of pages can. */

@@ -29,6 +29,7 @@ import {
   type AuthorizationContext,
   type MethodAclChecks,
   type ResponseValue,
+  reportsHiddenRows,
   requirePermission,
 } from "./authorization.ts";
 import { createDelegatedAuthorizer, decodeDelegation, isDelegation } from "./delegation.ts";
@@ -146,11 +147,20 @@ export class AclEnforcer {
       const isWholeList = found.next === undefined && !page?.from;
       if (isWholeList && isEmptyList(value) && !isEmptyList(all))
         this.#logHiddenResult(method, request, requester);
-      // Anonymous callers must not learn that hidden rows exist.
-      const filteredByAcls =
-        requester.authorizer.accessorId !== ANONYMOUS_TOKEN_ID && wereRowsFilteredOut(value, all);
+      const filteredByAcls = reportsHiddenRows(requester) && wereRowsFilteredOut(value, all);
       return { ...V8_SPREAD_WORKAROUND, ...found, value, filteredByAcls };
     };
+  }
+
+  /** Filters some rows of a list for the requester that `guard` has passed to the list's read. */
+  filter<M extends MethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    requester: AuthorizationContext,
+    value: unknown,
+  ): unknown {
+    const { filter } = getChecks(method, request);
+    return filter?.(requester, value as ResponseValue<MethodResponse<M>>, request) ?? value;
   }
 
   /**

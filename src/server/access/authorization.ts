@@ -1,6 +1,12 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
-import type { AclTokenRow, MethodName, MethodRequest, MethodResponse } from "../../model/index.ts";
+import {
+  type AclTokenRow,
+  ANONYMOUS_TOKEN_ID,
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+} from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
 
 /**
@@ -72,6 +78,11 @@ export function requirePermission(allowed: boolean): void {
 /** Returns the error for an unknown token secret. The message matches Consul's. */
 export function createUnknownTokenError(): KvorumError {
   return new KvorumError("permission-denied", "ACL not found");
+}
+
+/** Reports whether a caller is told that ACLs have hidden rows. An anonymous one must not learn that. */
+export function reportsHiddenRows(requester: AuthorizationContext | undefined): boolean {
+  return requester?.authorizer.accessorId !== ANONYMOUS_TOKEN_ID;
 }
 
 /** The checks of a method that any caller may use. */

@@ -113,6 +113,7 @@ export function addFloor(options: ReadOptions, floor: Floor): ReadOptions {
     filter: options.filter,
     acceptsPages: options.acceptsPages,
     tracking: options.tracking,
+    held: options.held,
   } satisfies Record<keyof ReadOptions, unknown> as ReadOptions;
 }
 

@@ -39,6 +39,7 @@ import {
   type ReadRefusal,
   type ReadStage,
 } from "./decide.ts";
+import type { Difference, DifferenceRead, ListDifferences } from "./differences/index.ts";
 import { type LargeRead, readLargeList } from "./large-reads.ts";
 import { addFloor, ReadFloor, type ReadFloors } from "./read-floor.ts";
 import type { ReadStreamLimiter } from "./read-streams.ts";
@@ -48,6 +49,7 @@ interface ReadRouterOptions {
   readonly forwarder: LeaderForwarder;
   readonly blocking: BlockingQueryManager;
   readonly streams: ReadStreamLimiter;
+  readonly differences: ListDifferences;
   readonly readFloors?: ReadFloors | undefined;
 }
 
@@ -64,6 +66,8 @@ interface PendingRead extends ReadDemand {
   readonly startedAt: number;
   /** Set once this server has run the read. */
   reader: StateRead<unknown> | undefined;
+  /** Set with `reader`, if the agent holds an earlier result. */
+  difference: DifferenceRead | undefined;
   /** The result with which a blocking query woke. */
   result: IndexedResult<unknown> | undefined;
 }
@@ -115,6 +119,7 @@ export class ReadRouter {
       cancel: undefined,
       startedAt: options.minIndex === 0 ? 0 : this.#clock.now(),
       reader: undefined,
+      difference: undefined,
       result: undefined,
     };
     // The cast is safe because the value comes from this method's own handler.
@@ -182,24 +187,72 @@ export class ReadRouter {
 
   #serve(read: PendingRead): MaybeAsync<Response> {
     const { method, request, options, onCancel } = read;
-    const { raft, state } = this.#context;
-    read.reader ??= this.#readers.create(method, request, options);
+    const isFirstRun = read.reader === undefined;
+    if (isFirstRun && options.held !== undefined)
+      read.difference = this.#deps.differences.open(method, request);
+    read.reader ??= read.difference?.readIndex ?? this.#readers.create(method, request, options);
     const watch = isTrackable(read) ? new WatchSet() : undefined;
     const result =
       read.result ??
       (watch ? read.reader(watch) : this.#deps.blocking.now(options.minIndex, read.reader));
-    if (result === undefined) return this.#block(read, read.reader);
-    // The result raises the caller's floor, which the followers must reach even if this leader dies.
-    if (options.minAppliedIndex !== undefined)
-      raft.announceCommit(state.toLogIndex(result.dataIndex ?? getReportedIndex(result)));
+    if (result === undefined)
+      return isFirstRun && read.difference !== undefined
+        ? this.#recordBeforeBlocking(read, read.difference, read.reader)
+        : this.#block(read, read.reader);
+    this.#announce(read, result);
     const isTracked = watch !== undefined && this.#context.answers.track(options, watch);
     const toResponse = isTracked ? this.#toTrackedResponse : this.#toResponse;
+    if (read.difference !== undefined)
+      return this.#sendDifference(read, read.difference, toResponse);
     if (result.next === undefined) return toResponse(result);
     const name = `${method} ${getSubject(request as object)}`;
     const intern = this.#pages.open(name, (page) => page);
     const large = { method, request, read: read.reader, intern, onCancel, toResponse };
     // The cast is safe because only paged methods set `next`.
-    return readLargeList(large as LargeRead<unknown>, state, this.#deps.streams);
+    return readLargeList(large as LargeRead<unknown>, this.#context.state, this.#deps.streams);
+  }
+
+  /** A result raises the caller's floor, which the followers must reach even if this leader dies. */
+  #announce({ options }: PendingRead, result: IndexedResult<unknown>): void {
+    const { raft, state } = this.#context;
+    if (options.minAppliedIndex !== undefined)
+      raft.announceCommit(state.toLogIndex(result.dataIndex ?? getReportedIndex(result)));
+  }
+
+  /** Records the version that a waiting agent holds, because the next change is compared with it. */
+  #recordBeforeBlocking(
+    read: PendingRead,
+    difference: DifferenceRead,
+    reader: StateRead<unknown>,
+  ): MaybeAsync<Response> {
+    const recorded = difference.compare(trackCancellation(read).onCancel);
+    return recorded instanceof Promise
+      ? recorded.then(() => this.#advance(read))
+      : this.#block(read, reader);
+  }
+
+  #sendDifference(
+    read: PendingRead,
+    source: DifferenceRead,
+    toResponse: (result: IndexedResult<unknown>) => Response,
+  ): MaybeAsync<Response> {
+    const { onCancel } = trackCancellation(read);
+    const respond = (difference: Difference | undefined): MaybeAsync<Response> => {
+      if (difference === undefined || difference.comparison.kind === "too-different")
+        return this.#sendNewListing(read);
+      this.#announce(read, difference.result);
+      const { meta } = toResponse(difference.result);
+      return this.#deps.differences.respond(source.question, difference, meta);
+    };
+    const isBlocking = read.options.minIndex > 0;
+    const difference = isBlocking ? source.compareInTurn(onCancel) : source.compare(onCancel);
+    return difference instanceof Promise ? difference.then(respond) : respond(difference);
+  }
+
+  #sendNewListing(read: PendingRead): MaybeAsync<Response> {
+    const options = { ...read.options, held: undefined, minIndex: 0 };
+    const fresh = { reader: undefined, difference: undefined, result: undefined };
+    return this.#advanceInTurn({ ...read, ...fresh, options });
   }
 
   /** Waits for a change without promises, so that each woken query responds before the next runs. */
@@ -219,11 +272,11 @@ export class ReadRouter {
       (result) => {
         read.stage = "woken";
         read.result = result;
-        settleFuture(response, this.#advance(read));
+        settleFuture(response, () => this.#advance(read));
       },
       (error) => {
         if (!isLeadershipError(error)) return response.fail(error);
-        settleFuture(response, this.#resumeInterrupted(read));
+        settleFuture(response, () => this.#resumeInterrupted(read));
       },
     );
     return response;
@@ -404,7 +457,13 @@ function getSubject(request: { readonly prefix?: string; readonly service?: stri
   return request.prefix?.split("/", 1)[0] ?? request.service ?? "";
 }
 
-function settleFuture<T>(future: SyncFuture<T>, outcome: MaybeAsync<T>): void {
+function settleFuture<T>(future: SyncFuture<T>, run: () => MaybeAsync<T>): void {
+  let outcome: MaybeAsync<T>;
+  try {
+    outcome = run();
+  } catch (error) {
+    return future.fail(error);
+  }
   if (!(outcome instanceof Promise || outcome instanceof SyncFuture)) return future.settle(outcome);
   outcome.then(
     (value) => future.settle(value),

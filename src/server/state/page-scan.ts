@@ -41,6 +41,13 @@ export class PageScan {
     return new PageScan(from, false, bytes);
   }
 
+  /** Like `page`, for a caller that does not encode the rows, so that only their number counts. */
+  static pageOfRows(from: string, maxRows: number): PageScan {
+    const scan = PageScan.page(from, maxRows * MIN_ROW_BYTES);
+    scan.measuresRows = false;
+    return scan;
+  }
+
   /** Returns the later of `start` and the start of this page. */
   resume(start: string): string {
     return this.from > start ? this.from : start;

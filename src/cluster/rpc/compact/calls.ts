@@ -149,6 +149,7 @@ function packReadOptions(options: ReadOptions): Packed {
     options.acceptsPages,
     options.floorEpoch,
     options.tracking,
+    options.held,
   ];
 }
 
@@ -166,6 +167,7 @@ function unpackReadOptions(fields: unknown): Unchecked<ReadOptions> | undefined 
     acceptsPages: fields[8],
     floorEpoch: fields[9],
     tracking: fields[10],
+    held: fields[11],
   };
 }
 

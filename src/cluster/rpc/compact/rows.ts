@@ -48,13 +48,17 @@ export function packMeta(row: ReadMeta): PackedMeta {
   );
 }
 
+/** A response with `changes` never has a compact form. */
 export function unpackMeta(fields: PackedMeta): ReadMeta {
   const row: Mutable<ReadMeta> = {
     index: fields[0],
     lastContactMs: fields[1],
     knownLeader: fields[2],
   } satisfies AllFields<
-    Omit<ReadMeta, "dataIndex" | "filteredByAcls" | "penultimateKey" | "epoch" | "isTracked">
+    Omit<
+      ReadMeta,
+      "dataIndex" | "filteredByAcls" | "penultimateKey" | "epoch" | "isTracked" | "changes"
+    >
   >;
   if (fields[3] !== undefined) row.dataIndex = fields[3];
   if (fields[4] !== undefined) row.filteredByAcls = fields[4];

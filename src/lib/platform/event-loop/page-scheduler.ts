@@ -36,6 +36,15 @@ export async function runPageSteps<T>(
   }
 }
 
+/** Like `runPageSteps`, but the first step runs at once, so that short work needs no promise. */
+export function startPageSteps<T>(
+  clock: SchedulerClock,
+  work: Iterator<unknown, T>,
+): T | Promise<T> {
+  const first = work.next();
+  return first.done === true ? first.value : runPageSteps(clock, work);
+}
+
 /**
  * Turns an iterable into a stream, with one `runPageStep` for each of its steps. A step that has no
  * page yet yields `undefined`.

@@ -8,6 +8,8 @@ type Outcome<Response> = { readonly response: Response } | { readonly failed: st
 const LOG_TAIL_CHARACTERS = 4_000;
 const NODE_FLAGS = [
   "--max-old-space-size=8192",
+  // A full collection pauses all agents together, which the servers of a real fleet never see.
+  "--initial-old-space-size=6144",
   "--min-semi-space-size=128",
   "--max-semi-space-size=128",
 ];

@@ -1,5 +1,6 @@
 import {
   AnswerStore,
+  followLists,
   reportOwnChanges,
   serveKeptAnswers,
 } from "../../../src/agent/answers/index.ts";
@@ -108,7 +109,7 @@ export class FleetAgent {
         },
       },
     });
-    const common = reportOwnChanges(repeatWrites(remote, platform), answers);
+    const common = reportOwnChanges(followLists(repeatWrites(remote, platform), answers), answers);
     const token = getAgentToken(number);
     const local = await startLocalAgent(
       options,

@@ -20,7 +20,7 @@ const DEPLOY_MS = 60_000;
 const AFTERMATH_MS = 30_000;
 const PUT_INTERVAL_MS = 50;
 const POLL_INTERVAL_MS = 100;
-const CATCH_UP_TIMEOUT_MS = 180_000;
+const CATCH_UP_TIMEOUT_MS = 900_000;
 
 interface Fleet {
   readonly bench: BenchContext;

@@ -1,11 +1,12 @@
 import type { Writable } from "node:stream";
 import { promisify } from "node:util";
-import { constants, crc32, deflateRaw } from "node:zlib";
-import { copyToUnpooledBuffer } from "../util/byte-collector.ts";
+import { constants, deflateRaw } from "node:zlib";
+import { ByteCollector, copyToUnpooledBuffer } from "../util/byte-collector.ts";
 import { CancelledError, KvorumError } from "../util/errors.ts";
 import { indentJson } from "../util/json.ts";
 import { isRecurring } from "../util/memoize.ts";
 import type { PageStream } from "../util/page-stream.ts";
+import { prepareCrc32Append } from "./crc32-append.ts";
 import { runPageStep } from "./event-loop/page-scheduler.ts";
 import type { Clock } from "./interfaces.ts";
 
@@ -38,8 +39,15 @@ interface EncodedPage {
 
 /** `null` marks a page that was encoded only once. See `memoizeRecurring` for the reason. */
 const sharedPages = new WeakMap<object, WeakMap<object, EncodedPage | null>>();
+
+/** A chunk as a part of a gzip member. */
+interface GzipBlock {
+  readonly bytes: Buffer;
+  readonly appendChecksum: (previous: number) => number;
+}
+
 /** The compressed form of each shared chunk, or `undefined` until a client asks for it. */
-const sharedBlocks = new WeakMap<Buffer, Promise<Buffer> | undefined>();
+const sharedBlocks = new WeakMap<Buffer, Promise<GzipBlock> | undefined>();
 
 /** Encodes pages of rows as one JSON list, one page per step of the shared time slice. */
 export function encodeJsonList<Row>(
@@ -123,6 +131,8 @@ export function indentJsonStream(clock: Clock, json: JsonStream, indent?: string
 const GZIP_HEADER = Buffer.from([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3]);
 /** Shorter chunks, such as a closing bracket, are not worth a call to the thread pool. */
 const MIN_DEFLATED_BYTES = 64;
+/** A page compresses to a few kilobytes, and each write costs a system call. */
+const MIN_GZIP_WRITE_BYTES = 32 * 1024;
 const deflateRawAsync = promisify(deflateRaw);
 let lastDeflate: Promise<unknown> = Promise.resolve();
 
@@ -134,32 +144,47 @@ export function gzipJsonStream(json: JsonStream): JsonStream {
   let checksum = 0;
   let size = 0;
   let state: "new" | "open" | "closed" = "new";
+  const readBlock = async (): Promise<Buffer> => {
+    if (state === "new") {
+      state = "open";
+      return GZIP_HEADER;
+    }
+    const chunk = await json.next();
+    if (chunk === undefined) {
+      state = "closed";
+      // An empty final block, then the checksum and the size.
+      const trailer = Buffer.from([3, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
+      trailer.writeUInt32LE(checksum, 2);
+      trailer.writeUInt32LE(size % 2 ** 32, 6);
+      return trailer;
+    }
+    const { bytes, appendChecksum } = await getGzipBlock(chunk);
+    checksum = appendChecksum(checksum);
+    size += chunk.length;
+    return bytes;
+  };
   return {
     async next() {
-      if (state === "closed") return undefined;
-      if (state === "new") {
-        state = "open";
-        return GZIP_HEADER;
-      }
-      const chunk = await json.next();
-      if (chunk === undefined) {
-        state = "closed";
-        // An empty final block, then the checksum and the size.
-        const trailer = Buffer.from([3, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
-        trailer.writeUInt32LE(checksum, 2);
-        trailer.writeUInt32LE(size % 2 ** 32, 6);
-        return trailer;
-      }
-      checksum = crc32(chunk, checksum);
-      size += chunk.length;
-      if (chunk.length < MIN_DEFLATED_BYTES) return createStoredBlock(chunk);
-      if (!sharedBlocks.has(chunk)) return deflateChunk(chunk);
-      const block = sharedBlocks.get(chunk) ?? deflateChunk(chunk).then(copyToUnpooledBuffer);
-      sharedBlocks.set(chunk, block);
-      return block;
+      const blocks = new ByteCollector();
+      while (state !== "closed" && blocks.size < MIN_GZIP_WRITE_BYTES)
+        blocks.add(await readBlock());
+      return blocks.size === 0 ? undefined : blocks.take();
     },
     [Symbol.dispose]: () => json[Symbol.dispose](),
   };
+}
+
+function getGzipBlock(chunk: Buffer): Promise<GzipBlock> {
+  const block = sharedBlocks.get(chunk) ?? createGzipBlock(chunk);
+  if (sharedBlocks.has(chunk)) sharedBlocks.set(chunk, block);
+  return block;
+}
+
+async function createGzipBlock(chunk: Buffer): Promise<GzipBlock> {
+  const appendChecksum = prepareCrc32Append(chunk);
+  if (chunk.length < MIN_DEFLATED_BYTES) return { bytes: createStoredBlock(chunk), appendChecksum };
+  // zlib returns a view of an output buffer that is as large as the chunk.
+  return { bytes: copyToUnpooledBuffer(await deflateChunk(chunk)), appendChecksum };
 }
 
 /** Wraps fewer than 256 bytes in an uncompressed block (RFC 1951 §3.2.4). */

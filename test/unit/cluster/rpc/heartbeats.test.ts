@@ -52,7 +52,7 @@ describe("HeartbeatSender", () => {
     assert.deepEqual(outbox.listTimes("contactLost"), [1_500]);
   });
 
-  it("keeps to its limit and to the announced intervals while subscribers come and go", () => {
+  it("keeps to its limit and to the announced intervals while subscribers come and go [slow]", () => {
     const { clock, sender } = createSender();
     const outboxes = Array.from({ length: 3 * MAX_HEARTBEATS_PER_TICK }, () => createOutbox(clock));
     for (const [at, outbox] of outboxes.entries()) {

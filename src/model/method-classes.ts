@@ -14,7 +14,6 @@ export const WRITE = {
   rateLimits: "agent",
   pages: undefined,
   isCachedOnServer: false,
-  agentCache: "none",
   answers: "none",
   apiMetric: undefined,
   isProbed: true,

@@ -60,8 +60,6 @@ export interface MethodProperties {
   readonly pages: PageFormat<unknown> | undefined;
   /** Whether identical reads share a result on the server until the catalog changes. */
   readonly isCachedOnServer: boolean;
-  /** An agent keeps a cached response `refreshed` with blocking queries, or lets it expire. */
-  readonly agentCache: "refreshed" | "expiring" | "none";
   /** Whether agents keep the answers to its stale reads, or it is a write that changes such answers. */
   readonly answers: "kept" | "changed" | "none";
   /** The name under which an agent counts the requests of its HTTP API, as Consul does. */

@@ -265,7 +265,7 @@ export const RPC_METHODS = {
   /** Forgets that a service has lost its last instance. Returns false if no loss is recorded. */
   "Catalog.Dismiss": defineMethod(STORE_WRITE, { service: stringSchema }, returns<boolean>()),
   "Catalog.Datacenters": defineMethod(
-    { ...LOCAL_READ, rateLimits: "all", agentCache: "expiring", apiMetric: "catalog_datacenters" },
+    { ...LOCAL_READ, rateLimits: "all", apiMetric: "catalog_datacenters" },
     {},
     returns<readonly string[]>(),
   ),
@@ -279,14 +279,13 @@ export const RPC_METHODS = {
     {
       ...CACHED_LIST,
       pages: SERVICE_TAG_PAGES,
-      agentCache: "refreshed",
       apiMetric: "catalog_services",
     },
     { nodeMeta: pairs },
     returns<Readonly<Record<string, readonly string[]>>>(),
   ),
   "Catalog.ServiceNodes": defineMethod(
-    { ...CACHED_LIST, agentCache: "refreshed", apiMetric: "catalog_service_nodes" },
+    { ...CACHED_LIST, apiMetric: "catalog_service_nodes" },
     serviceQueryFields,
     returns<readonly ServiceWithNode[]>(),
   ),
@@ -324,7 +323,7 @@ export const RPC_METHODS = {
     returns<readonly Check[]>(),
   ),
   "Health.ServiceNodes": defineMethod(
-    { ...CACHED_LIST, agentCache: "refreshed" },
+    CACHED_LIST,
     serviceQueryFields,
     returns<readonly InstanceWithChecks[]>(),
   ),
@@ -452,7 +451,6 @@ export const RPC_METHODS = {
       by: "asked",
       flow: "computed",
       pages: { ...listIn("instances"), field: "found" },
-      agentCache: "expiring",
     },
     {
       idOrName: stringSchema,
@@ -565,7 +563,7 @@ export const RPC_METHODS = {
    * `permission-denied` if the token does not exist.
    */
   "Acl.Resolve": defineMethod(
-    { ...ACL_READ, rateLimits: "agent" },
+    { ...ACL_READ, rateLimits: "agent", answers: "kept" },
     { datacenter: stringSchema },
     returns<ResolvedTokenPermissions>(),
   ),
@@ -795,7 +793,13 @@ export type MethodResponse<M extends MethodName> = Methods[M]["response"];
 export type MethodsWith<Properties> = {
   [M in MethodName]: Table[M] extends Properties ? M : never;
 }[MethodName];
-export type CachedMethod = MethodsWith<{ agentCache: "refreshed" | "expiring" }>;
+/** The methods of the routes that accept `?cached`, as in Consul. */
+export type CachedMethod =
+  | "Catalog.Datacenters"
+  | "Catalog.Services"
+  | "Catalog.ServiceNodes"
+  | "Health.ServiceNodes"
+  | "Query.Execute";
 
 /** Returns the flow level of a call. `request` must be a request of `method`. */
 export function getMethodFlow(method: MethodName, request: object): MethodFlow {

@@ -6,6 +6,7 @@ import {
   getPageFormat,
   interceptCalls,
   isListMethod,
+  isPagedMethod,
   type ListRequest,
   type MethodName,
   type MethodRequest,
@@ -65,12 +66,13 @@ export function followLists(
 /** Serves the stale reads of the catalog and of health from the store. Each must have its token. */
 export function serveKeptAnswers(backend: RpcBackend, store: AnswerStore): RpcBackend {
   return interceptCalls(backend, (method, request, onCancel) => {
-    if (RPC_METHODS[method].answers !== "kept") return backend.call(method, request, onCancel);
+    if (RPC_METHODS[method].answers !== "kept" || !isPagedMethod(method))
+      return backend.call(method, request, onCancel);
     const { consistency, minIndex, datacenter } = (request as Read).options;
     if (consistency !== "stale" || minIndex > 0 || datacenter !== "")
       return backend.call(method, request, onCancel);
-    // The casts are safe because all kept methods are paged reads, and the key includes the method.
-    const question = createQuestion(backend, method as PagedMethodName, request as Read, onCancel);
+    // The casts are safe because all kept methods are reads, and the key includes the method.
+    const question = createQuestion(backend, method, request as Read, onCancel);
     const kept = store.find(question);
     return (kept ? toResponse(kept) : store.refresh(question).then(toResponse)) as never;
   });

@@ -2,9 +2,14 @@ import { LRUCache } from "lru-cache";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import { Listeners } from "../../lib/util/listeners.ts";
 import type { FetchedAnswer, Question } from "../../model/index.ts";
-import { ENTRY_BYTES, MAX_ANSWER_BYTES, MIN_ROW_BYTES } from "./limits.ts";
+import { ENTRY_BYTES, MAX_ANSWER_BYTES, MAX_CACHED_ANSWERS, MIN_ROW_BYTES } from "./limits.ts";
 
 type Space = keyof typeof MAX_ANSWER_BYTES;
+
+/** What identifies an entry. */
+interface EntryName extends Pick<Question<unknown>, "key" | "token" | "subject"> {
+  readonly asker: Question<unknown>["asker"] | "cached";
+}
 
 /** A fetch that later lookups may wait for. */
 export interface SharedFetch {
@@ -38,9 +43,11 @@ export class Entry {
   /** The time at which the leader was last known to have the answer. */
   currentAt = Number.NEGATIVE_INFINITY;
   fetch: SharedFetch | undefined;
+  /** Disposed of when the store forgets the entry. */
+  readonly resources: Disposable[] = [];
   #listeners: Listeners<void> | undefined;
 
-  constructor(id: number, question: Question<unknown>) {
+  constructor(id: number, question: EntryName) {
     this.id = id;
     this.key = getEntryKey(question);
     this.questionKey = question.key;
@@ -72,11 +79,15 @@ export class EntryTable {
   readonly #spaces: Readonly<Record<Space, LRUCache<string, Entry>>>;
   readonly #byId = new Map<number, Entry>();
   readonly #byGroup = new Map<string, Set<Entry>>();
+  readonly #watchPermissions: (token: string) => Disposable | undefined;
   #lastId = 0;
 
-  constructor(bytesFactor: number) {
-    const createSpace = (space: Space): LRUCache<string, Entry> =>
+  /** `watchPermissions` is called for each entry that may be served without a server. */
+  constructor(bytesFactor: number, watchPermissions: (token: string) => Disposable | undefined) {
+    this.#watchPermissions = watchPermissions;
+    const createSpace = (space: Space, max = 0): LRUCache<string, Entry> =>
       new LRUCache({
+        max,
         maxSize: bytesFactor * MAX_ANSWER_BYTES[space],
         dispose: (entry, _key, reason) => reason === "evict" && this.#forget(entry),
       });
@@ -84,13 +95,14 @@ export class EntryTable {
       dns: createSpace("dns"),
       empty: createSpace("empty"),
       http: createSpace("http"),
+      cached: createSpace("cached", MAX_CACHED_ANSWERS),
     };
   }
 
-  get(question: Question<unknown>): Entry | undefined {
+  get(question: EntryName): Entry | undefined {
     const key = getEntryKey(question);
-    const { dns, empty, http } = this.#spaces;
-    return question.asker === "http" ? http.get(key) : (dns.get(key) ?? empty.get(key));
+    const found = this.#spaces[question.asker].get(key);
+    return question.asker === "dns" ? (found ?? this.#spaces.empty.get(key)) : found;
   }
 
   getById(id: number): Entry | undefined {
@@ -101,11 +113,11 @@ export class EntryTable {
     return this.#byId.values();
   }
 
-  listGroup(question: Question<unknown>): Iterable<Entry> {
+  listGroup(question: EntryName): Iterable<Entry> {
     return this.#byGroup.get(getGroupKey(question) ?? "") ?? [];
   }
 
-  add(question: Question<unknown>): Entry {
+  add(question: EntryName): Entry {
     const entry = new Entry(++this.#lastId, question);
     this.#byId.set(entry.id, entry);
     if (entry.group !== undefined)
@@ -113,12 +125,14 @@ export class EntryTable {
         entry.group,
         (this.#byGroup.get(entry.group) ?? new Set<Entry>()).add(entry),
       );
+    const watch = question.asker === "http" ? undefined : this.#watchPermissions(entry.token);
+    if (watch !== undefined) entry.resources.push(watch);
     this.place(entry, question.asker);
     return entry;
   }
 
   /** Accounts for an entry's answer. The newest answer stays, even if it fills its space alone. */
-  place(entry: Entry, asker: Question<unknown>["asker"]): void {
+  place(entry: Entry, asker: EntryName["asker"]): void {
     const { answer, key } = entry;
     const rows = answer?.rows ?? 0;
     const bytes =
@@ -137,6 +151,7 @@ export class EntryTable {
     group?.delete(entry);
     if (group?.size === 0) this.#byGroup.delete(entry.group ?? "");
     entry.invalidate(Number.NEGATIVE_INFINITY);
+    for (const resource of entry.resources.splice(0)) resource[Symbol.dispose]();
   }
 
   deleteIf(isSelected: (entry: Entry) => boolean): void {
@@ -149,10 +164,10 @@ export class EntryTable {
 }
 
 /** The length keeps the text of a token from running into that of a key. */
-function getEntryKey({ token, key }: Question<unknown>): string {
+function getEntryKey({ token, key }: EntryName): string {
   return `${token.length} ${token}${key}`;
 }
 
-function getGroupKey({ token, subject }: Question<unknown>): string | undefined {
+function getGroupKey({ token, subject }: EntryName): string | undefined {
   return subject === undefined ? undefined : `${token.length} ${token}${subject}`;
 }

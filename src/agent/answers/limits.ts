@@ -4,7 +4,18 @@ const MIB = 1024 * 1024;
  * Estimated memory of an agent's answers. An instance takes about 2 KB. Each kind has its own space,
  * so that neither unknown names nor HTTP reads can evict the answers that DNS needs in an outage.
  */
-export const MAX_ANSWER_BYTES = { dns: 32 * MIB, empty: MIB, http: 16 * MIB } as const;
+export const MAX_ANSWER_BYTES = {
+  dns: 32 * MIB,
+  empty: MIB,
+  http: 16 * MIB,
+  cached: 64 * MIB,
+} as const;
+/** Each answer with `?cached` holds a blocking query on a server, so their number has a limit too. */
+export const MAX_CACHED_ANSWERS = 1_024;
+/** Such an answer is forgotten after this time without a read, as in Consul. */
+export const CACHED_ANSWER_IDLE_MS = 72 * 3_600_000;
+/** How long such a read waits for the servers to check its token, before it gets the last answer. */
+export const REAUTHORIZATION_WAIT_MS = 1_000;
 /** A server's answers refer to the rows of its state, and so take far less than their estimate. */
 export const SERVER_ANSWER_BYTES_FACTOR = 8;
 /** Estimated memory of an entry apart from its key and its answer. */

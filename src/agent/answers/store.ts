@@ -13,6 +13,7 @@ import {
   type ReadResponse,
   toFetchedAnswer,
 } from "../../model/index.ts";
+import { CachedReads, type CachedReadsOptions } from "./cached/cached-reads.ts";
 import { type Entry, EntryTable, type NumberedAnswer } from "./entries.ts";
 import { AnswerLease, type AnswerLeaseOptions } from "./lease.ts";
 import {
@@ -23,6 +24,7 @@ import {
 } from "./limits.ts";
 import { HeldLists, type ListCall } from "./lists/held-lists.ts";
 import { SharedQueries } from "./lists/shared-queries.ts";
+import { type PermissionSource, PermissionWatches } from "./permissions.ts";
 
 export interface AnswerStoreOptions {
   readonly clock: Clock;
@@ -32,6 +34,8 @@ export interface AnswerStoreOptions {
   readonly isOutage: Answers["isOutage"];
   /** Absent if no server can track answers, as during a migration from Consul. */
   readonly servers: Omit<AnswerLeaseOptions, "clock"> | undefined;
+  /** Absent without ACLs, and without `servers`. */
+  readonly permissions?: PermissionSource | undefined;
 }
 
 /** Keeps the answers to an agent's stale reads. See the README for the rules. */
@@ -42,6 +46,7 @@ export class AnswerStore implements Answers, Disposable {
   readonly #lease: AnswerLease | undefined;
   /** Set on a server. */
   readonly #repeats: CacheAdmissionFilter | undefined;
+  readonly #permissions: PermissionWatches | undefined;
   readonly #lists: HeldLists;
   readonly #queries: SharedQueries;
   #fetchCount = 0;
@@ -57,7 +62,11 @@ export class AnswerStore implements Answers, Disposable {
     this.isOutage = isOutage;
     this.#clock = clock;
     this.#repeats = isServer && servers ? new CacheAdmissionFilter() : undefined;
-    this.#entries = new EntryTable(isServer ? SERVER_ANSWER_BYTES_FACTOR : 1);
+    this.#entries = new EntryTable(isServer ? SERVER_ANSWER_BYTES_FACTOR : 1, (token) =>
+      this.#permissions?.use(token),
+    );
+    this.#permissions =
+      options.permissions && new PermissionWatches(clock, options.permissions, this);
     const invalidate = (entry: Entry | undefined): void =>
       entry?.invalidate(this.#lease?.currentAt ?? 0);
     const listener = {
@@ -129,6 +138,18 @@ export class AnswerStore implements Answers, Disposable {
     return related;
   }
 
+  /** Resolves when no server tracks the answer any more. Returns `undefined` if none does now. */
+  waitForInvalidation(question: Question<unknown>): Promise<void> | undefined {
+    const entry = this.#entries.get(question);
+    return entry?.isTracked ? new Promise((resolve) => void entry.watch(resolve)) : undefined;
+  }
+
+  /** Returns the reads with `?cached`, whose answers are entries of this store. */
+  openCachedReads(options: CachedReadsOptions): CachedReads {
+    return new CachedReads(this.#clock, this.#entries, options);
+  }
+
+  /** Discards those answers of a token for which no server vouches. */
   discardUntracked(token: string): void {
     this.#entries.deleteIf((entry) => entry.token === token && !entry.isTracked);
   }
@@ -144,6 +165,7 @@ export class AnswerStore implements Answers, Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.#permissions?.[Symbol.dispose]();
     this.#lease?.[Symbol.dispose]();
     this.#lists[Symbol.dispose]();
   }

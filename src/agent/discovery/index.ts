@@ -18,7 +18,6 @@ export type {
   LocalAgentSettings,
   ServiceAndCheckDefinitions,
 } from "./options.ts";
-export { ReadCache } from "./read-cache.ts";
 export {
   type PersistedCheck,
   type PersistedService,

@@ -60,19 +60,3 @@ export const REGISTRATION_FILE_CONCURRENCY = 32;
  * output is used.
  */
 export const DOCKER_STREAM_MAX_BYTES = 1024 * 1024;
-/**
- * Maximum number of entries in the agent's cache. Each one holds a blocking query open on a server.
- */
-export const CACHE_ENTRIES_MAX = 1024;
-/**
- * Limit on the estimated memory of all entries in the agent's cache, including their keys and JSON
- * text.
- */
-export const CACHE_MAX_BYTES = 128 * 1024 * 1024;
-/**
- * How long a cache hit waits for the servers to reauthorize its ACL token before the cached
- * response is served anyway.
- */
-export const CACHE_REAUTHORIZE_WAIT_MS = 1_000;
-/** A cache entry is evicted after being unused for this long. Matches Consul. */
-export const CACHE_TTL_MS = 72 * 3_600_000;

@@ -64,7 +64,7 @@ interface JoinOutcome {
   }[];
 }
 
-/** The agent's read cache. Implemented by `agent/discovery`. */
+/** The agent's read cache. Implemented by `agent/answers`. */
 export interface AgentReadCache {
   /**
    * Reads through the cache. `ageMs` is the time since the entry was last known to be current.

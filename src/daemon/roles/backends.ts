@@ -1,5 +1,6 @@
 import {
   AnswerStore,
+  type CachedReads,
   type CatalogFloor,
   followLists,
   reportOwnChanges,
@@ -34,6 +35,7 @@ export interface AgentBackends {
   /** For the agent's own operations. */
   readonly own: RpcBackend;
   readonly answers: Answers;
+  readonly cache: CachedReads;
   /** Reports whether all of a client's servers are known to be silent, or to have no leader. */
   readonly isOutage: () => boolean;
   createHttp(local: LocalAgent): RpcBackend;
@@ -64,11 +66,22 @@ export async function openAgentBackends(
   // During a migration, the calls go to Consul.
   const isOutage = (): boolean => !relay && store instanceof RemoteBackend && store.isOutage;
   const answers = scope.use(createAnswerStore(options, relay ? undefined : store, isOutage));
-  const isLocal = ({ datacenter }: ReadOptions): boolean =>
-    config.server && (datacenter === "" || datacenter === config.datacenter);
+  const isOwn = (datacenter: string): boolean =>
+    datacenter === "" || datacenter === config.datacenter;
+  const isLocal = ({ datacenter }: ReadOptions): boolean => config.server && isOwn(datacenter);
   const following = relay?.backend ?? followLists(repeating, answers, isLocal);
   // All callers share one rate limit, so it lies inside the wrappers that differ between them.
   const common = live.withRateLimit(reportOwnChanges(following, answers));
+  const acl = {
+    getDefaultToken: () => tokens.forRequests,
+    tokenTtlMs: config.access.tokenTtlMs,
+    isWatched: (datacenter: string) => !relay && isOwn(datacenter),
+  };
+  const cache = answers.openCachedReads({
+    backend: common,
+    random: platform.random,
+    acl: config.access.enabled ? acl : undefined,
+  });
   // Each kind of caller has its own default token.
   const withToken = (backend: RpcBackend, getToken: () => string): RpcBackend =>
     config.access.enabled ? withDefaultToken(backend, getToken) : backend;
@@ -78,6 +91,7 @@ export async function openAgentBackends(
     common,
     own: withToken(common, () => tokens.forAgent),
     answers,
+    cache: scope.use(cache),
     isOutage,
     createHttp(local) {
       // A server's own state is as quick as a kept answer.
@@ -108,11 +122,15 @@ function createAnswerStore(
     raise: (fetchPosition) => floors.raise("catalog", fetchPosition),
   };
   const servers = backend && { backend, floor };
+  const { enabled: hasAcls, tokenTtlMs } = config.access;
+  const permissions =
+    backend && hasAcls ? { backend, datacenter: config.datacenter, tokenTtlMs } : undefined;
   return new AnswerStore({
     clock: platform.clock,
     isServer: config.server,
     defaultWaitMs: config.defaultQueryTimeMs,
     isOutage,
     servers,
+    permissions,
   });
 }

@@ -1,9 +1,4 @@
-import {
-  CoordinateReporter,
-  type LocalAgent,
-  ReadCache,
-  RemoteExec,
-} from "../../agent/discovery/index.ts";
+import { CoordinateReporter, type LocalAgent, RemoteExec } from "../../agent/discovery/index.ts";
 import type { WatchManager } from "../../agent/watch/index.ts";
 import { type HttpServer, startHttpServer, startTaskEndpoint } from "../../api/consul/index.ts";
 import type { DnsServer } from "../../api/dns/index.ts";
@@ -19,7 +14,6 @@ import {
 } from "../../model/index.ts";
 import type { AgentTokens } from "../config/index.ts";
 import { createDnsDenialExplainer } from "./access/dns-denials.ts";
-import { watchDnsPermissions } from "./access/dns-permissions.ts";
 import { type AgentAcls, openAgentAcls } from "./access/open.ts";
 import { createAgentApi } from "./agent-api.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
@@ -128,18 +122,6 @@ export async function startAgentComponents(
       );
   }
   startOptionalTasks(agent, options, scope);
-  const { clock, random, log } = platform;
-  const acl = config.access.enabled
-    ? { defaultToken: () => tokens.forRequests, tokenTtlMs: config.access.tokenTtlMs }
-    : undefined;
-  const readCache = new ReadCache({
-    backend: agent.backend,
-    acl,
-    clock,
-    random,
-    logger: log.logger.named("agent.cache"),
-  });
-  scope.use(readCache);
   const monitor = scope.use(startServingMonitor(agent, options));
   const { access } = acls;
   const dns = await startDns(agent, { backends, access, local, monitor }, options, scope);
@@ -167,7 +149,7 @@ export async function startAgentComponents(
     startChecks();
     return { ...components, http: undefined, watches: undefined };
   }
-  const cache = config.http.useCache ? readCache : undefined;
+  const cache = config.http.useCache ? backends.cache : undefined;
   const http = scope.use(
     await startHttpServer({
       ...common,
@@ -197,13 +179,13 @@ interface DnsDeps {
 
 /** Starts DNS, whose answers follow its token and the permissions of that token. */
 async function startDns(
-  { backend, pools, tokens }: RunningServer | RunningClient,
+  { pools, tokens }: RunningServer | RunningClient,
   { backends, access, local, monitor }: DnsDeps,
   options: NodeOptions,
   scope: Scope,
 ): Promise<DnsServer | undefined> {
   const { config, platform } = options;
-  const { answers, relay } = backends;
+  const { answers } = backends;
   const dns = await startDnsIfConfigured({
     options,
     outcomes: monitor,
@@ -222,17 +204,6 @@ async function startDns(
     scope,
   });
   if (dns === undefined || !config.access.enabled) return dns;
-  if (relay === undefined)
-    scope.use(
-      watchDnsPermissions({
-        backend,
-        answers,
-        tokens,
-        clock: platform.clock,
-        datacenter: config.datacenter,
-        intervalMs: config.access.tokenTtlMs,
-      }),
-    );
   let dnsToken = tokens.forDns;
   scope.use(
     tokens.onChange(() => {

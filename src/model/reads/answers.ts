@@ -144,8 +144,6 @@ export interface Answers {
   admits(question: Question<unknown>): boolean;
   /** Confirms the kept answer with a server, or fetches another. Rejects as `question.fetch` does. */
   refresh<T>(question: Question<T>): Promise<Answer<T>>;
-  /** Discards those answers of a token for which no server vouches. */
-  discardUntracked(token: string): void;
   findLast<T>(question: Question<T>): LastAnswer<T> | undefined;
   /** Returns the last answers to all questions of the same token and subject, by their keys. */
   listRelated<T>(question: Question<T>): ReadonlyMap<string, LastAnswer<T>>;

@@ -158,7 +158,10 @@ function readTokenPermissions(
   watch?: WatchSet,
 ): IndexedResult<ResolvedTokenPermissions> {
   const secret = options.token === "" ? ANONYMOUS_SECRET : options.token;
-  const { index, value } = state.acl.getByName("aclTokens", secret, watch);
+  // A tracker compares the permissions itself. A watch of the table would end with every login.
+  const isTracked = options.tracking !== undefined && options.minIndex === 0;
+  if (isTracked) watch?.add(state.hub, "topic", "restores only");
+  const { index, value } = state.acl.getByName("aclTokens", secret, isTracked ? undefined : watch);
   if (value === undefined && secret !== ANONYMOUS_SECRET) throw createUnknownTokenError();
   return {
     index,

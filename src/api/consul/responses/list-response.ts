@@ -33,7 +33,7 @@ export interface ListFormat<Row> extends JsonListFormat<Row> {
 
 /**
  * Responds with a JSON list. A small list is encoded at once. A large one is streamed, also if it
- * came in one piece from the agent's cache.
+ * came in one piece.
  */
 export function respondWithList<Row>(
   { platform: { clock } }: RouteContext,
@@ -44,7 +44,9 @@ export function respondWithList<Row>(
   if (more === undefined && value.length <= (format.maxWholeRows ?? MAX_WHOLE_LIST_ROWS))
     return jsonResponse(format.writeWhole?.(value) ?? writeRows(value, format), headers);
   const pages =
-    more === undefined ? streamPages(clock, splitList(value, format)) : prependPages([value], more);
+    more === undefined
+      ? streamPages(clock, splitRows(value, ROWS_PER_LIST_PAGE))
+      : prependPages([value], more);
   return jsonResponse(encodeJsonList(clock, pages, format), headers);
 }
 
@@ -54,16 +56,6 @@ function writeRows<Row>(
 ): string {
   const texts = rows.map((row) => writeRow(row)).filter((text) => text !== "");
   return open + texts.join(",") + close;
-}
-
-/** The pages of lists that many requests receive, so that they also share the pages' encodings. */
-const sharedPages = new WeakMap<readonly unknown[], readonly (readonly unknown[])[]>();
-
-function splitList<Row>(rows: readonly Row[], format: ListFormat<Row>): Iterable<readonly Row[]> {
-  if (format.sharesPages !== true) return splitRows(rows, ROWS_PER_LIST_PAGE);
-  const pages = sharedPages.get(rows) ?? [...splitRows(rows, ROWS_PER_LIST_PAGE)];
-  sharedPages.set(rows, pages);
-  return pages as readonly (readonly Row[])[];
 }
 
 /** Calls `visit` for each page of a list, within the time slice that all streams share. */

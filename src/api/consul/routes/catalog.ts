@@ -1,8 +1,7 @@
-import { runPageSteps } from "../../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { indentJson, type JsonValue, quoteJson } from "../../../lib/util/json.ts";
 import { memoizeRecurring } from "../../../lib/util/memoize.ts";
-import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
+import { compareStrings } from "../../../lib/util/sort-steps.ts";
 import {
   type CatalogNode,
   decodeDeregistration,
@@ -31,7 +30,6 @@ import {
   type CachedRead,
   readThroughCache,
 } from "../cached.ts";
-import { MAX_WHOLE_LIST_ROWS } from "../limits.ts";
 import { addLiveAgentWarning, getNodeRemovalHeaders } from "../live-agent.ts";
 import {
   buildConsistencyHeaders,
@@ -354,14 +352,6 @@ async function listServices(
   }
   const { read, source } = await readThroughCache(call, context, "Catalog.Services", request);
   const headers = [...source, ...buildConsistencyHeaders(read.meta, consistency)];
-  // The agent's cache returns a result of any size in one piece.
-  const names = source.length === 0 ? [] : Object.keys(read.value);
-  if (names.length > MAX_WHOLE_LIST_ROWS) {
-    const value = await runPageSteps(context.platform.clock, sortInSteps(names, compareStrings));
-    const writeRow = (name: string): string =>
-      SERVICE_TAGS_FORMAT.writeRow([name, read.value[name] ?? []]);
-    return respondWithList(context, { value }, { open: "{", close: "}", writeRow }, headers);
-  }
   if (read.more === undefined) return jsonResponse(writeServiceTags(read.value), headers);
   const services = selectListRows(read, listServiceTags);
   return respondWithList(context, services, SERVICE_TAGS_FORMAT, headers);

@@ -125,6 +125,19 @@ describe("caches with ACLs", { timeout: 120_000 }, () => {
     }
   });
 
+  it("apply a changed policy and a deleted token to lists without waiting for acl.token_ttl", async () => {
+    await using server = await startServer();
+    const expectInLists = async (expected: string): Promise<void> => {
+      for (const path of CACHED_PATHS.filter((one) => !one.startsWith("query")))
+        await until(path, async () => (await server.readCached(path, server.token)) === expected);
+    };
+    await expectInLists("200 10.0.0.1");
+    await server.manage("PUT", `acl/policy/${server.policyId}`, { Name: "read", Rules: "" });
+    await expectInLists("200 nothing");
+    await server.manage("DELETE", `acl/token/${server.accessorId}`);
+    await expectInLists("403 nothing");
+  });
+
   it("apply a changed policy and a deleted token after acl.token_ttl, even if the data is unchanged", async () => {
     await using server = await startServer({ tokenTtlMs: 0 });
     const expectEverywhere = async (expected: string): Promise<void> => {

@@ -1,16 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ReadCache } from "../../../../src/agent/discovery/index.ts";
+import { AnswerStore } from "../../../../src/agent/answers/index.ts";
 import {
-  CACHE_ENTRIES_MAX,
-  CACHE_MAX_BYTES,
-  CACHE_REAUTHORIZE_WAIT_MS,
-  CACHE_TTL_MS,
-} from "../../../../src/agent/discovery/limits.ts";
+  CACHED_ANSWER_IDLE_MS,
+  MAX_ANSWER_BYTES,
+  MAX_CACHED_ANSWERS,
+  REAUTHORIZATION_WAIT_MS,
+} from "../../../../src/agent/answers/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { MethodName, MethodRequest, RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
-import { TestLog } from "../../api/consul/scripted-backend.ts";
 
 const READ = {
   datacenter: "",
@@ -44,6 +43,10 @@ class ManualBackend {
   readonly #open: { resolve(value: unknown): void; reject(error: Error): void }[] = [];
   cancelled = 0;
 
+  get open(): number {
+    return this.#open.length;
+  }
+
   readonly call: RpcBackend["call"] = (method, request, onCancel) => {
     this.asked.push({ method, request: request as RecordedCall["request"] });
     // The test supplies a response of the right type.
@@ -62,8 +65,14 @@ class ManualBackend {
     await turn();
   }
 
-  async fail(): Promise<void> {
-    this.#open.shift()?.reject(new KvorumError("no-leader", "No cluster leader"));
+  /** Answers the newest request, and leaves the blocking queries of other questions open. */
+  async respondToLast(value: unknown): Promise<void> {
+    this.#open.pop()?.resolve(value);
+    await turn();
+  }
+
+  async fail(error = new KvorumError("no-leader", "No cluster leader")): Promise<void> {
+    this.#open.shift()?.reject(error);
     await turn();
   }
 }
@@ -72,15 +81,22 @@ function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-function createFixture(acl?: { readonly defaultToken: () => string; readonly tokenTtlMs: number }) {
+function createFixture(tokenTtlMs?: number) {
   const clock = new ManualClock();
   const backend = new ManualBackend();
-  const cache = new ReadCache({
-    backend,
-    acl,
+  const store = new AnswerStore({
     clock,
+    isServer: false,
+    isOutage: () => false,
+    servers: undefined,
+  });
+  const cache = store.openCachedReads({
+    backend,
+    acl:
+      tokenTtlMs === undefined
+        ? undefined
+        : { getDefaultToken: () => "t", tokenTtlMs, isWatched: () => false },
     random: { int: () => 0, bytes: (count) => new Uint8Array(count) },
-    logger: new TestLog().logger,
   });
   const services = (
     options: Partial<MethodRequest<"Catalog.Services">["options"]> = {},
@@ -101,7 +117,7 @@ const tagsAt = (index: number) => ({
   meta: { index, lastContactMs: 0, knownLeader: true },
 });
 
-describe("ReadCache", () => {
+describe("a read with ?cached", () => {
   it("coalesces concurrent reads, then refreshes with a stale blocking query", async () => {
     const { backend, clock, services } = createFixture();
     const both = [services(), services()];
@@ -173,6 +189,7 @@ describe("ReadCache", () => {
     const { hit, ageMs } = await services();
     assert.deepEqual([hit, ageMs], [true, 100]);
     clock.advanceTo(60_000);
+    await turn();
     await backend.response(tagsAt(6));
     assert.equal((await services()).ageMs, 0);
   });
@@ -219,33 +236,39 @@ describe("ReadCache", () => {
     const first = services();
     await backend.response(tagsAt(5));
     await first;
-    clock.advanceTo(CACHE_TTL_MS + 20 * 60_000);
-    assert.deepEqual([cache.size, backend.cancelled], [0, 1]);
+    clock.advanceTo(CACHED_ANSWER_IDLE_MS + 20 * 60_000);
+    assert.deepEqual([backend.open, backend.cancelled], [0, 1]);
 
-    for (let at = 0; at < CACHE_ENTRIES_MAX + 3; at++) {
-      const asking = services({ filter: `f${at}` });
-      await backend.response(tagsAt(5));
-      await asking.catch(ignore);
-    }
-    assert.ok(cache.size <= CACHE_ENTRIES_MAX);
+    for (let at = 0; at < MAX_CACHED_ANSWERS + 3; at++)
+      await Promise.all([services({ filter: `f${at}` }), backend.respondToLast(tagsAt(5))]);
+    assert.equal(backend.open, MAX_CACHED_ANSWERS);
     cache[Symbol.dispose]();
-    assert.equal(cache.size, 0);
+    assert.equal(backend.open, 0);
+  });
+
+  it("fails a waiting caller, and forgets the answer, when the servers refuse the token", async () => {
+    const { backend, services } = createFixture();
+    await Promise.all([services(), backend.response(tagsAt(5))]);
+    const waiting = assert.rejects(services({ minIndex: 5 }), /ACL not found/);
+    await backend.fail(new KvorumError("permission-denied", "ACL not found"));
+    await waiting;
+    await Promise.all([assert.rejects(services(), { code: "no-leader" }), backend.fail()]);
   });
 });
 
-describe("ReadCache limits", () => {
+describe("the limits of ?cached", () => {
   it("evicts the least recently used entry when responses exceed the byte limit", async () => {
-    const { backend, cache, services } = createFixture();
-    const large = { ...tagsAt(5), value: { web: ["x".repeat(CACHE_MAX_BYTES / 5)] } };
+    const { backend, services } = createFixture();
+    const large = { ...tagsAt(5), value: { web: ["x".repeat(MAX_ANSWER_BYTES.cached * 0.4)] } };
     for (const filter of ["a", "b", "c"])
-      await Promise.all([services({ filter }), backend.response(large)]);
-    assert.equal(cache.size, 2);
+      await Promise.all([services({ filter }), backend.respondToLast(large)]);
+    assert.equal(backend.open, 2);
     assert.equal((await services({ filter: "c" })).hit, true);
   });
 
   it("serves a new request when the cache is full and every entry has a pending read", async () => {
     const { backend, services } = createFixture();
-    const reads = Array.from({ length: CACHE_ENTRIES_MAX + 1 }, (_, index) =>
+    const reads = Array.from({ length: MAX_CACHED_ANSWERS + 1 }, (_, index) =>
       services({ filter: String(index) }),
     );
     assert.equal(backend.asked.length, reads.length);
@@ -253,16 +276,13 @@ describe("ReadCache limits", () => {
   });
 
   it("serves the cached response when the servers are unavailable to revalidate the token", async () => {
-    const { backend, clock, services } = createFixture({
-      defaultToken: () => "t",
-      tokenTtlMs: 30_000,
-    });
+    const { backend, clock, services } = createFixture(30_000);
     await Promise.all([services(), backend.response(tagsAt(5))]);
     clock.advanceTo(30_000);
     await Promise.all([services().then(({ hit }) => assert.ok(hit)), backend.fail()]);
     clock.advanceTo(60_000);
     const unanswered = services();
-    clock.advanceTo(60_000 + CACHE_REAUTHORIZE_WAIT_MS);
+    clock.advanceTo(60_000 + REAUTHORIZATION_WAIT_MS);
     assert.deepEqual((await unanswered).response, tagsAt(5));
   });
 });

@@ -81,6 +81,10 @@ const FEATURES = {
     },
   },
   "differences of lists": { since: 12, rpcFields: { "*/options.held": "keep" } },
+  "reads by address": {
+    since: 12,
+    rpcFields: { "Catalog.Nodes/address": "keep", "Internal.Services/address": "keep" },
+  },
   "agent findings": {
     since: 12,
     rpcFields: {

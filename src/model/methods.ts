@@ -269,9 +269,10 @@ export const RPC_METHODS = {
     {},
     returns<readonly string[]>(),
   ),
+  /** With `address`, a server may omit the nodes that have another IP address. */
   "Catalog.Nodes": defineMethod(
     { ...CACHED_LIST, apiMetric: "catalog_nodes" },
-    { nodeMeta: pairs, near: stringSchema },
+    { nodeMeta: pairs, near: stringSchema, address: optional(stringSchema) },
     returns<readonly CatalogNode[]>(),
   ),
   /** Maps each service name to the union of its instances' tags. */
@@ -354,10 +355,13 @@ export const RPC_METHODS = {
     { node: stringSchema },
     returns<CatalogNodeDetails | undefined>(),
   ),
-  /** Lists all instances, ordered by service name. */
+  /**
+   * Lists all instances, ordered by service name. With `address`, a server may omit those that do not
+   * have that IP address of their own.
+   */
   "Internal.Services": defineMethod(
     { ...CACHED_LIST, needsData: false },
-    {},
+    { address: optional(stringSchema) },
     returns<readonly InstanceWithChecks[]>(),
   ),
   "Operator.Usage": defineMethod({ ...READ, readFloor: "usage" }, {}, returns<CatalogUsage>()),

@@ -63,8 +63,6 @@ export const DEFAULT_CACHE_MAX_AGE_MS = 1_000;
  */
 export const MAX_CONCURRENT_RECURSIONS = 512;
 
-/** Addresses that are added to the reverse index in one step, which takes about a millisecond. */
-export const REVERSE_INDEX_ROWS_PER_STEP = 256;
 /** Size of a message header (RFC 1035 §4.1.1). */
 export const HEADER_BYTES = 12;
 

@@ -33,6 +33,7 @@ import {
 } from "./questions.ts";
 import type { UpstreamDnsForwarder } from "./recursors.ts";
 import type { ResponseDependencyTracker } from "./response-dependencies.ts";
+import { parseReverseName } from "./reverse-names.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
 export interface LookupResolverOptions {
@@ -157,18 +158,24 @@ export class LookupResolver implements Disposable {
     position = 0,
   ): LookupResult | Promise<LookupResult> {
     const table = ADDRESS_TABLES[position];
-    if (table === undefined) return { kind: "reverse", target: undefined };
+    const address = parseReverseName(lookup.name);
+    if (table === undefined || address === undefined) return { kind: "reverse", target: undefined };
     const finish = (target: string | undefined): LookupResult | Promise<LookupResult> =>
       target === undefined
         ? this.#findAddressOwner(lookup, settings, sources, position + 1)
         : { kind: "reverse", target };
-    const question = buildAddressQuestion(table, settings, this.#context);
+    const question = buildAddressQuestion(
+      table,
+      { name: lookup.name, address },
+      settings,
+      this.#context,
+    );
     const kept = this.#findKept(question, settings, sources);
-    if (kept !== undefined) return finish(kept.value.get(lookup.name));
+    if (kept !== undefined) return finish(kept.value);
     return this.#ask(lookup, question, settings).then((outcome) => {
       if (outcome.kind === "failed") return FAILED_LOOKUP;
       if (outcome.kind === "last") this.#countLastAnswer(sources);
-      return finish(outcome.answer.value.get(lookup.name));
+      return finish(outcome.answer.value);
     });
   }
 

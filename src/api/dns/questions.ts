@@ -1,15 +1,12 @@
 // Turns DNS lookups into reads of the servers, in the form that the agent's store of answers takes.
 
-import { type Clock, runPageSteps } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { type MaybeAsync, mapWhenReady, toAwaitable } from "../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { runAllSteps } from "../../lib/util/steps.ts";
 import {
   type CallerOptions,
   type FetchedAnswer,
   HAS_OWN_CACHE,
-  MAX_SMALL_LOOKUP_ROWS,
   type Question,
   type ReadMeta,
   type ReadOptions,
@@ -17,13 +14,12 @@ import {
 import type { DnsRpcBackend } from "./interfaces.ts";
 import { DEFAULT_CACHE_MAX_AGE_MS } from "./limits.ts";
 import { countRows, type LookupResult, type NamedLookup } from "./lookups.ts";
-import { buildReverseLookupIndex, type ReverseLookupIndex } from "./reverse-index.ts";
+import { findNodeOwner, findServiceOwner } from "./reverse-names.ts";
 import type { DnsIdentity, DnsSettings } from "./settings.ts";
 
 export interface QuestionContext {
   readonly identity: DnsIdentity;
   readonly backend: DnsRpcBackend;
-  readonly clock: Clock;
   /** Returns the ACL token for DNS, or "" if there is none. */
   readonly getToken: () => string;
   /** Called when a lookup names a datacenter that does not exist. */
@@ -61,31 +57,42 @@ export function buildLookupQuestion(
   };
 }
 
-/** Asks for all addresses of a table, from which any reverse lookup can then be answered. */
+/** An address, and its name in a reverse lookup. */
+export interface ReverseName {
+  readonly name: string;
+  readonly address: string;
+}
+
+/** Asks for the DNS name of an address's owner in one table. */
 export function buildAddressQuestion(
   table: (typeof ADDRESS_TABLES)[number],
+  { name, address }: ReverseName,
   settings: DnsSettings,
-  { identity, backend, clock, getToken }: QuestionContext,
-): Question<ReverseLookupIndex> {
+  { identity, backend, getToken }: QuestionContext,
+): Question<string | undefined> {
   const token = getToken();
+  const toAnswer = (value: string | undefined, meta: ReadMeta): FetchedAnswer<typeof value> => ({
+    value,
+    rows: Number(value !== undefined),
+    meta,
+  });
   return {
     asker: "dns",
-    key: `addresses\n${table}`,
+    key: `address\n${table}\n${address}`,
     token,
     maxStaleMs: settings.maxStaleMs,
     reuseMs: 0,
-    async fetch(tracking) {
+    fetch(tracking) {
       const options = buildReadOptions(identity.datacenter, token, settings, tracking);
-      const nodes =
-        table === "nodes"
-          ? await backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", options })
-          : undefined;
-      const instances = nodes ? undefined : await backend.call("Internal.Services", { options });
-      const steps = buildReverseLookupIndex(nodes?.value ?? [], instances?.value ?? [], identity);
-      const rows = (nodes ?? instances)?.value.length ?? 0;
-      const isSmall = rows <= MAX_SMALL_LOOKUP_ROWS;
-      const value = isSmall ? runAllSteps(steps) : await runPageSteps(clock, steps);
-      return { value, rows, meta: (nodes ?? instances)?.meta };
+      if (table === "nodes")
+        return mapWhenReady(
+          backend.call("Catalog.Nodes", { nodeMeta: {}, near: "", address, options }),
+          ({ value, meta }) => toAnswer(findNodeOwner(name, value, identity.domain), meta),
+        );
+      return mapWhenReady(
+        backend.call("Internal.Services", { address, options }),
+        ({ value, meta }) => toAnswer(findServiceOwner(name, value, identity.domain), meta),
+      );
     },
   };
 }

@@ -60,8 +60,8 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: ReadHandler<M> } =
   "Session.List": (state, _request, watch, scan) => state.sessions.list(watch, scan),
   "Session.Node": (state, { node }, watch, scan) => state.sessions.node(node, watch, scan),
   "Txn.Read": (state, { ops }, _watch, scan) => readTxn(state, ops, scan),
-  "Catalog.Nodes": (state, { nodeMeta, near }, watch, scan) =>
-    sortIfNear(state, near, scan, state.catalog.nodes(nodeMeta, watch, scan)),
+  "Catalog.Nodes": (state, { nodeMeta, near, address }, watch, scan) =>
+    sortIfNear(state, near, scan, state.catalog.nodes(nodeMeta, watch, scan, address)),
   "Catalog.Services": (state, { nodeMeta }, watch, scan) =>
     state.catalog.services(nodeMeta, watch, scan),
   "Catalog.ServiceNodes": (state, request, watch, scan) =>
@@ -88,7 +88,8 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: ReadHandler<M> } =
   "Internal.Nodes": (state, _request, watch, scan) => state.dump.nodes(watch, scan),
   "Internal.Node": (state, { node }, watch, scan) => state.dump.node(node, watch, scan),
   "Operator.Usage": (state, _request, watch) => readCatalogUsage(state, watch),
-  "Internal.Services": (state, _request, watch, scan) => state.dump.instances({}, watch, scan),
+  "Internal.Services": (state, { address }, watch, scan) =>
+    state.dump.instances({}, watch, scan, address),
   "Coordinate.ListNodes": (state, _request, watch, scan) => state.coordinates.list(watch, scan),
   "Coordinate.Node": (state, { node }, watch) => state.coordinates.node(node, watch),
   "ConfigEntry.Read": (state, { kind, name }, watch, scan) =>

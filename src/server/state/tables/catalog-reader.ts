@@ -12,7 +12,7 @@ import { MIN_LIGHT_ROW_BYTES } from "../limits.ts";
 import { collectRows, type PageScan, selectRows } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
-import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
+import { buildCompoundKeyPrefix, getAddressPrefix, normalizeNameCase } from "./keys.ts";
 import { getNodeIndex } from "./node-index.ts";
 import { findNode, findNodeById } from "./nodes.ts";
 import { getServiceIndex, getServiceInstancesIndex, getServiceListIndex } from "./service-index.ts";
@@ -60,12 +60,14 @@ export class CatalogReader {
     nodeMeta: NodeMetaFilter,
     watch?: WatchSet,
     scan?: PageScan,
+    address?: string,
   ): IndexedResult<readonly CatalogNode[]> {
     const { tables } = this.#source;
+    const tree = address === undefined ? tables.nodes.rows : tables.nodes.by.address;
     watchTopics(this.#source, watch, WATCH_TOPICS.nodes);
     return createIndexedResult(
       tables.indexOf("nodes"),
-      selectRows(tables.nodes.rows, "", scan, {
+      selectRows(tree, getAddressPrefix(address), scan, {
         select: (node) => (matchesNodeMeta(node, nodeMeta) ? node : undefined),
       }),
     );

@@ -18,21 +18,25 @@ import {
   sessionSchema,
 } from "../../../model/index.ts";
 import { measureKvEntry } from "../size.ts";
-import { buildCompoundKey, normalizeNameCase } from "./keys.ts";
+import { buildCompoundKey, normalizeAddress, normalizeNameCase } from "./keys.ts";
 import { decodeKvRecord } from "./kv-record.ts";
 import { normalizeSessionId } from "./session-id.ts";
 import type { TableDefinition } from "./table.ts";
 
 const NONE: readonly string[] = [];
 
-export const NODES_TABLE: TableDefinition<CatalogNode, "id"> = {
+export const NODES_TABLE: TableDefinition<CatalogNode, "id" | "address"> = {
   record: 3,
   stored: nodeSchema,
   key: ({ node }) => normalizeNameCase(node),
-  by: { id: ({ id }) => (id === "" ? NONE : [normalizeNameCase(id)]) },
+  by: {
+    id: ({ id }) => (id === "" ? NONE : [normalizeNameCase(id)]),
+    address: ({ address, node }) => listAddressKeys(address, node, ""),
+  },
+  unmeasured: "address",
 };
 
-export const SERVICES_TABLE: TableDefinition<ServiceInstance, "name" | "connect"> = {
+export const SERVICES_TABLE: TableDefinition<ServiceInstance, "name" | "connect" | "address"> = {
   record: 4,
   stored: serviceSchema,
   key: ({ node, id }) => buildCompoundKey(normalizeNameCase(node), normalizeNameCase(id)),
@@ -56,8 +60,15 @@ export const SERVICES_TABLE: TableDefinition<ServiceInstance, "name" | "connect"
             ),
           ];
     },
+    address: ({ address, node, id }) => listAddressKeys(address, node, id),
   },
+  unmeasured: "address",
 };
+
+function listAddressKeys(address: string, node: string, id: string): readonly string[] {
+  const ip = normalizeAddress(address);
+  return ip === "" ? NONE : [buildCompoundKey(ip, normalizeNameCase(node), normalizeNameCase(id))];
+}
 
 /** The fields that determine which services an instance belongs to. */
 type ServiceNameFields = Pick<ServiceInstance, "service" | "connect" | "kind" | "proxy">;

@@ -6,7 +6,7 @@ import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-contex
 import type { WatchSet } from "../watch.ts";
 import { matchesNodeMeta, type NodeMetaFilter } from "./catalog-reader.ts";
 import { listInstanceChecks } from "./health-reader.ts";
-import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
+import { buildCompoundKeyPrefix, getAddressPrefix, normalizeNameCase } from "./keys.ts";
 import { getNodeIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
 import { getAllInstancesIndex } from "./service-index.ts";
@@ -65,10 +65,12 @@ export class CatalogDumpReader {
     nodeMeta: NodeMetaFilter,
     watch?: WatchSet,
     scan?: PageScan,
+    address?: string,
   ): IndexedResult<readonly InstanceWithChecks[]> {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, WATCH_TOPICS.allInstances);
-    const value = selectRows(tables.services.by.name, "", scan, {
+    const tree = address === undefined ? tables.services.by.name : tables.services.by.address;
+    const value = selectRows(tree, getAddressPrefix(address), scan, {
       select: (service) => {
         const node = findNode(tables, service.node);
         return node !== undefined && matchesNodeMeta(node, nodeMeta)

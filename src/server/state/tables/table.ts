@@ -42,6 +42,11 @@ export interface TableDefinition<Row, By extends string = never> {
   /** The secondary indexes. Each function returns a row's keys in that index. */
   readonly by?: { readonly [B in By]: (row: Row) => readonly string[] };
   /**
+   * An index that does not count toward the quota, so that a store or a snapshot that has filled it
+   * without this index still fits.
+   */
+  readonly unmeasured?: By;
+  /**
    * Returns the number to aggregate for a row. The tree's `maxUnder` method returns the maximum of
    * these numbers under a key prefix.
    */
@@ -53,6 +58,7 @@ export interface TableDefinition<Row, By extends string = never> {
 interface SecondaryIndex<Row> {
   readonly tree: CowTree<Row>;
   readonly keys: (row: Row) => readonly string[];
+  readonly measure: (key: string) => number;
 }
 
 /** A table with a primary key and secondary indexes. */
@@ -68,10 +74,13 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
     this.record = definition.record;
     this.rows = new CowTree<Row>(definition.weigh, definition.measure ?? measureRow);
     const keys = Object.entries(definition.by ?? {}) as [By, SecondaryIndex<Row>["keys"]][];
-    const derived = keys.map(
-      ([name, getKeys]) =>
-        [name, { tree: new CowTree<Row>(undefined, measureIndexEntry), keys: getKeys }] as const,
-    );
+    const derived = keys.map(([name, getKeys]) => {
+      const measure = name === definition.unmeasured ? () => 0 : measureIndexEntry;
+      return [
+        name,
+        { tree: new CowTree<Row>(undefined, measure), keys: getKeys, measure },
+      ] as const;
+    });
     this.#secondaryIndexes = derived.map(([, one]) => one);
     this.by = Object.fromEntries(derived.map(([name, { tree }]) => [name, tree])) as {
       readonly [B in By]: CowTree<Row>;
@@ -103,8 +112,8 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
     if (row === undefined) return 0;
     const { key, measure = measureRow } = this.#definition;
     let bytes = measure(key(row), row);
-    for (const { keys } of this.#secondaryIndexes)
-      for (const at of keys(row)) bytes += measureIndexEntry(at);
+    for (const index of this.#secondaryIndexes)
+      for (const at of index.keys(row)) bytes += index.measure(at);
     return bytes;
   }
 

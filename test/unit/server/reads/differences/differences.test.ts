@@ -132,6 +132,26 @@ describe("a list that an agent holds [slow]", () => {
     assert.ok(checks > 0 && checks <= 8 * tokens.length, `${checks} checks`);
   });
 
+  it("is not needed for a reverse lookup, which reads the owners of one address", async () => {
+    const Service = { Service: "v6", Address: "2001:0db8::1" };
+    await site.send("PUT", "catalog/register", { Node: "v6", Address: "::ffff:10.1.2.3", Service });
+    const count = async (method: ListMethodName, address: string) => {
+      const { value } = await readWhole(site.follower, method, {
+        ...LIST_SAMPLES[method][0],
+        address,
+      });
+      return (value as unknown[]).length;
+    };
+    const counts = async () => [
+      await count("Catalog.Nodes", "10.1.2.3"),
+      await count("Internal.Services", "2001:db8::1"),
+      await count("Internal.Services", "10.1.2.3"),
+    ];
+    assert.deepEqual(await counts(), [1, 1, 0]);
+    await site.send("PUT", "catalog/deregister", { Node: "v6" });
+    assert.deepEqual(await counts(), [0, 0, 0]);
+  });
+
   it("wakes all callers of a question with two requests", async () => {
     using agent = new ListAgent(site.follower);
     const minIndex = await expectFullRead(agent);

@@ -174,6 +174,25 @@ const INJECTED_BUGS: readonly InjectedBug[] = [
     },
   },
   {
+    bug: "an agent misses the last edit of a difference",
+    features: ["held-lists"],
+    caughtBy: /shows \S+ for \/v1\/\S+ at \d+, instead of/,
+    plant: (_world, { HeldList }) => {
+      const { edit } = HeldList.prototype;
+      HeldList.prototype.edit = function (edits, added, version) {
+        return edit.call(this, edits.slice(0, -1), added, version);
+      };
+    },
+  },
+  {
+    bug: "differences ignore ACLs",
+    features: ["held-lists", "acls"],
+    caughtBy: /shows \S+ for \/v1\/\S+ at \d+, instead of/,
+    plant: (_world, { AclEnforcer }) => {
+      AclEnforcer.prototype.filter = (_method, _request, _requester, value) => value;
+    },
+  },
+  {
     bug: "writes are acknowledged but not applied",
     features: ["store"],
     caughtBy: /^writes\/linearizable/,

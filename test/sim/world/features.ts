@@ -3,6 +3,7 @@ import { backupsFeature } from "./backups/feature.ts";
 import { clockRatesFeature, slowTicksFeature } from "./clocks.ts";
 import { catalogFeature } from "./discovery/catalog.ts";
 import { externalChecksFeature } from "./discovery/external-checks.ts";
+import { heldListsFeature } from "./discovery/held-lists.ts";
 import { keptAnswersFeature } from "./discovery/kept-answers.ts";
 import { lastAnswersFeature } from "./discovery/last-answers.ts";
 import { localAgentFeature } from "./discovery/local-agent.ts";
@@ -59,6 +60,7 @@ export const FEATURES: readonly Feature[] = [
   registrationsFeature,
   externalChecksFeature,
   keptAnswersFeature,
+  heldListsFeature,
   ...FRONT_END_FEATURES,
   // The final checks of these features change the cluster, so they come last.
   notificationsFeature,

@@ -1,6 +1,7 @@
 // The entry of the bundle. Code outside the sandbox gets these exports from `runInSandbox`.
 
 export { AnswerLease } from "../../../src/agent/answers/lease.ts";
+export { HeldList } from "../../../src/agent/answers/lists/held-list.ts";
 /** @public */
 export { Client } from "../../../src/client.ts";
 /** @public */
@@ -9,6 +10,7 @@ export { RpcTransport } from "../../../src/cluster/rpc/index.ts";
 export { recoverStoppedServer } from "../../../src/daemon/recovery/index.ts";
 /** @public */
 export { KvorumError } from "../../../src/lib/util/errors.ts";
+export { AclEnforcer } from "../../../src/server/access/access.ts";
 export { LockDelayTracker } from "../../../src/server/locks/lock-delays.ts";
 export { AnswerTracker } from "../../../src/server/reads/answer-tracker.ts";
 /** @public */

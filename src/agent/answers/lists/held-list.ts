@@ -2,7 +2,7 @@
 // their encodings are reused too.
 
 import { getListVersion, hashRow } from "../../../lib/platform/index.ts";
-import { estimateSizeBySampling } from "../../../lib/util/estimate-size.ts";
+import { estimateSize, estimateSizeBySampling } from "../../../lib/util/estimate-size.ts";
 import type { ListEdit } from "../../../lib/util/list-edits.ts";
 import { markRecurring, memoizeByObject } from "../../../lib/util/memoize.ts";
 import { splitRows } from "../../../lib/util/page-stream.ts";
@@ -23,6 +23,15 @@ import {
 export type Page = object;
 
 export const measurePage: (page: Page) => number = memoizeByObject(estimateSizeBySampling);
+
+/** A row is measured when it is added, and again when it is removed. */
+const measureObject = memoizeByObject<object, number>(estimateSize);
+
+function measureRows(rows: readonly unknown[]): number {
+  const measure = (row: unknown): number =>
+    row instanceof Object ? measureObject(row) : estimateSize(row);
+  return rows.reduce<number>((sum, row) => sum + measure(row), 0);
+}
 
 /** The joined hashes of the rows of each page that has needed them. */
 const pageHashes = new WeakMap<Page, string>();
@@ -89,7 +98,7 @@ export class HeldList {
     if (edits.length === 0) return this;
     const { countRows } = getPageFormat(this.#method);
     const pages: Page[] = [];
-    let bytes = this.bytes + estimateSizeBySampling(added);
+    let bytes = this.bytes + measureRows(added);
     /** The rows of changed pages that are too few for a page of their own. */
     let pending: readonly unknown[] = [];
     let [start, next, taken, removedUntil] = [0, 0, 0, 0];
@@ -107,12 +116,12 @@ export class HeldList {
         const slice = (from: number, to: number): readonly unknown[] =>
           rows.slice(Math.max(0, from - start), Math.max(0, to - start));
         const parts = [pending];
-        bytes -= estimateSizeBySampling(slice(start, removedUntil));
+        bytes -= measureRows(slice(start, removedUntil));
         for (let edit = findEdit(); edit !== undefined; edit = findEdit()) {
           const [at, removed, inserted] = edit;
           parts.push(slice(removedUntil, at), added.slice(taken, taken + inserted));
           removedUntil = at + removed;
-          bytes -= estimateSizeBySampling(slice(at, removedUntil));
+          bytes -= measureRows(slice(at, removedUntil));
           taken += inserted;
           next++;
         }

@@ -1,6 +1,7 @@
 import * as access from "./decisions/access.ts";
 import * as keys from "./decisions/keys.ts";
 import * as lifetimes from "./decisions/lifetimes.ts";
+import { WHOLE_LISTS } from "./decisions/lists.ts";
 import * as maintenance from "./decisions/maintenance.ts";
 import * as objects from "./decisions/objects.ts";
 import * as restores from "./decisions/restores.ts";
@@ -52,6 +53,7 @@ export const PROMISES: readonly Commitment[] = [
   keys.ONE_LOCK_HOLDER,
   keys.LINEARIZABLE_READS,
   keys.STALE_READ_AGE,
+  WHOLE_LISTS,
   lifetimes.KEY_EXPIRES,
   lifetimes.SESSION_EXPIRES,
   lifetimes.TOKEN_EXPIRES,

@@ -4,7 +4,9 @@ import { MAX_COPIED_BYTES, MAX_FRAME_BYTES, MAX_RPC_MESSAGE_BYTES } from "./limi
 
 /**
  * The frame kinds. This list is append-only, because servers of different versions interoperate. A
- * frame is a 4-byte big-endian length (of the rest), a 1-byte kind and the body.
+ * peer ignores an unknown kind only if the body is an array that starts with a number.
+ *
+ * A frame is a 4-byte big-endian length (of the rest), a 1-byte kind and the body.
  */
 export const FRAME_KIND = {
   hello: 1,

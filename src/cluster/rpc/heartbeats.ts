@@ -61,7 +61,7 @@ export class HeartbeatSender {
   }
 
   /** Handles a `startHeartbeats` frame, which may also replace the tracker of a subscription. */
-  start(outbox: Outbox, [name]: readonly unknown[]): void {
+  start(outbox: Outbox, [, name]: readonly unknown[]): void {
     const tracker = typeof name === "string" ? name : "";
     const known = this.#subscriptions.get(outbox);
     if (known !== undefined) {
@@ -191,8 +191,9 @@ export class HeartbeatReceiver implements TrackerFollower {
   }
 
   #subscribe(tracker: string): void {
+    // A peer ignores a frame of an unknown kind only if it starts with a number.
     if (tracker !== this.#tracker)
-      this.#outbox.urgent(FRAME_KIND.startHeartbeats, encodeMsgpack([tracker]));
+      this.#outbox.urgent(FRAME_KIND.startHeartbeats, encodeMsgpack([0, tracker]));
     this.#tracker = tracker;
     this.#askedAt = this.#clock.now();
   }

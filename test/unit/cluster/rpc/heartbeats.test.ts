@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { dispatchFrame } from "../../../../src/cluster/rpc/dispatch.ts";
 import { FRAME_KIND } from "../../../../src/cluster/rpc/frames.ts";
 import { HeartbeatReceiver, HeartbeatSender } from "../../../../src/cluster/rpc/heartbeats.ts";
 import { DeadlineScheduler } from "../../../../src/cluster/rpc/index.ts";
@@ -36,8 +37,8 @@ describe("HeartbeatSender", () => {
     const { clock, sender } = createSender((now) => now !== 1_500 && now !== 2_000);
     const outbox = createOutbox(clock);
     clock.advanceTo(700);
-    sender.start(outbox, [""]);
-    sender.start(outbox, ["a"]);
+    sender.start(outbox, [0, ""]);
+    sender.start(outbox, [0, "a"]);
     clock.advanceTo(2_600);
     sender.stop(outbox);
     clock.advanceTo(5_000);
@@ -57,7 +58,7 @@ describe("HeartbeatSender", () => {
     const outboxes = Array.from({ length: 3 * MAX_HEARTBEATS_PER_TICK }, () => createOutbox(clock));
     for (const [at, outbox] of outboxes.entries()) {
       clock.advanceTo(2 * at + 1);
-      sender.start(outbox, [""]);
+      sender.start(outbox, [0, ""]);
     }
     for (const outbox of outboxes.slice(0, 100)) sender.stop(outbox);
     clock.advanceTo(9_000);
@@ -89,6 +90,13 @@ describe("HeartbeatReceiver", () => {
     }
     assert.deepEqual(outbox.listTimes("startHeartbeats"), [0, 8_000]);
     assert.deepEqual(outbox.listTimes("stopHeartbeats"), [6_500]);
+  });
+
+  it("subscribes with a frame that a server without heartbeats ignores", () => {
+    const { outbox, receiver } = createReceiver();
+    receiver.followTracker("a");
+    const { kind, fields } = outbox.list("startHeartbeats")[0] ?? assert.fail();
+    assert.equal(dispatchFrame({} as never, kind, fields), false);
   });
 
   it("subscribes again only for another tracker, and not if heartbeats are rare", () => {

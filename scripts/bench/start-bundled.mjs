@@ -5,6 +5,16 @@ import { pathToFileURL } from "node:url";
 import { build, stop } from "esbuild";
 import { putFile } from "../build/put-file.mjs";
 
+const shareRowHashes = {
+  name: "share-row-hashes",
+  setup({ onResolve }) {
+    const path = join(import.meta.dirname, "fleet", "shared-hashes.ts");
+    onResolve({ filter: /lib\/platform\/index\.ts$/ }, ({ importer }) =>
+      importer.endsWith("held-list.ts") ? { path } : undefined,
+    );
+  },
+};
+
 const name = process.argv[2];
 const outfile = join(import.meta.dirname, "../../node_modules/.cache", `kvorum-${name}.mjs`);
 const { outputFiles } = await build({
@@ -14,6 +24,7 @@ const { outputFiles } = await build({
   format: "esm",
   platform: "node",
   target: "node20",
+  plugins: name === "fleet" ? [shareRowHashes] : [],
   write: false,
 });
 await stop();

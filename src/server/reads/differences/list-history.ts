@@ -1,7 +1,12 @@
 // The recent states of one list, which all of its readers share.
 import { type Clock, startPageSteps } from "../../../lib/platform/index.ts";
 import { LruCache } from "../../../lib/util/collections/lru-cache.ts";
-import { LIST_FORMATS, type ListMethodName, type ListRequest } from "../../../model/index.ts";
+import {
+  DEFAULT_READ_OPTIONS,
+  LIST_FORMATS,
+  type ListMethodName,
+  type ListRequest,
+} from "../../../model/index.ts";
 import { assemblePages } from "../../endpoints/assemble.ts";
 import type { ReadHandler } from "../../endpoints/read-handler.ts";
 import { READ_HANDLERS } from "../../endpoints/reads.ts";
@@ -66,7 +71,9 @@ export class ListHistory implements Disposable {
     this.name = name;
     this.#store = store;
     this.#clock = clock;
-    this.#question = question;
+    // The history outlives the first caller's token, filter and hashes.
+    const request = { ...question.request, options: DEFAULT_READ_OPTIONS };
+    this.#question = { method: question.method, request };
   }
 
   get states(): readonly ListState[] {

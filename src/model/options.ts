@@ -20,7 +20,7 @@ export interface HeldVersion {
 }
 
 /** Says how a result differs from the list that the agent holds. */
-export interface ListChanges {
+interface ListChanges {
   /** The version of the result. */
   readonly version: string;
   /** In ascending order. Absent if the agent must repeat the read with its `rowHashes`. */

@@ -14,13 +14,10 @@ export class QueryParams {
   }
 
   static readonly NONE = new QueryParams([], []);
-  /** The most recent result. Clients tend to repeat the same query string. */
-  static #last = { raw: "", query: QueryParams.NONE };
 
   /** Parses a query string. Returns `undefined` if an escape is invalid. */
   static parse(raw: string): QueryParams | undefined {
     if (raw === "") return QueryParams.NONE;
-    if (raw === QueryParams.#last.raw) return QueryParams.#last.query;
     const names: ByteString[] = [];
     const values: ByteString[] = [];
     for (const pair of raw.includes(";") ? raw.split(/[&;]/) : raw.split("&")) {
@@ -33,9 +30,7 @@ export class QueryParams {
       names.push(name);
       values.push(value);
     }
-    const query = new QueryParams(names, values);
-    QueryParams.#last = { raw, query };
-    return query;
+    return new QueryParams(names, values);
   }
 
   get names(): readonly ByteString[] {

@@ -1,6 +1,7 @@
 // Compares what a caller may see of a list with the copy that its agent holds.
 
 import {
+  getListVersion,
   MAX_VERSIONED_ROWS,
   ROW_HASH_LENGTH,
   splitRowHashes,
@@ -71,16 +72,27 @@ export function* compareWithHeld(
 ): Generator<void, Comparison> {
   const { format, viewer } = context;
   if (version === target.version) return { kind: "edits", edits: [], pages: [format.fromRows([])] };
-  if (rowHashes !== undefined)
-    return rowHashes.length > MAX_VERSIONED_ROWS * ROW_HASH_LENGTH
-      ? { kind: "too-different" }
-      : compareHashes(splitRowHashes(rowHashes), target, format);
+  if (rowHashes !== undefined) return compareUpload(rowHashes, target, context);
   const found = findComparison(version, target, context);
   if (found === undefined) return { kind: "unknown-version" };
   // A caller must not learn that it has guessed the version of rows that it may not see.
   const { comparison, removed } = found;
   const visible = viewer.acls === undefined ? removed : yield* applyTest(viewer.acls, removed);
   return visible.length === removed.length ? comparison : { kind: "unknown-version" };
+}
+
+/** A returning fleet uploads the same hashes, so this comparison is shared too. */
+function compareUpload(
+  rowHashes: string,
+  target: Selection,
+  { shared, format }: ComparisonContext,
+): Comparison {
+  if (rowHashes.length > MAX_VERSIONED_ROWS * ROW_HASH_LENGTH) return { kind: "too-different" };
+  const key = `uploaded ${getListVersion(rowHashes)} ${target.version}`;
+  const known = shared.get(key)?.comparison;
+  const comparison = known ?? compareHashes(splitRowHashes(rowHashes), target, format);
+  shared.set(key, { comparison, removed: [] });
+  return comparison;
 }
 
 function findComparison(

@@ -12,9 +12,9 @@ export const MAP_ENTRY_BYTES = 128;
 
 /**
  * The earlier states of one list that a server retains. During a deploy of 70 changes per second,
- * that covers almost four seconds. An agent that is further behind sends the hashes of its rows.
+ * that covers about 15 seconds. An agent that is further behind sends the hashes of its rows.
  */
-export const MAX_RETAINED_LIST_STATES = 256;
+export const MAX_RETAINED_LIST_STATES = 1_024;
 /** Estimated memory of one list with its earlier states, and of all lists. */
 export const MAX_LIST_HISTORY_BYTES = 64 * MIB;
 export const MAX_LIST_HISTORIES_BYTES = 256 * MIB;

@@ -126,6 +126,8 @@ export function handleVoteRequest(state: RaftCoreState, from: NodeId, request: V
       pre: true,
       granted,
     });
+    // Two simultaneous pre-candidates would both win, and then split the vote.
+    if (granted && state.role === "pre-candidate" && from < state.id) abandonRound(state);
     return;
   }
   const free = state.votedFor === undefined || state.votedFor === from;
@@ -171,13 +173,15 @@ function countVotes(state: RaftCoreState): void {
   if (outcome === "won") {
     if (state.role === "pre-candidate") campaign(state, false);
     else becomeLeader(state);
-  } else if (outcome === "lost") {
-    // Preserve the election timer so that this server does not start another election immediately.
-    const { electionElapsed, electionTimeout } = state;
-    becomeFollower(state, state.term, undefined);
-    state.electionElapsed = electionElapsed;
-    state.electionTimeout = electionTimeout;
-  }
+  } else if (outcome === "lost") abandonRound(state);
+}
+
+/** Preserves the election timer, so that this server does not start another round immediately. */
+function abandonRound(state: RaftCoreState): void {
+  const { electionElapsed, electionTimeout } = state;
+  becomeFollower(state, state.term, undefined);
+  state.electionElapsed = electionElapsed;
+  state.electionTimeout = electionTimeout;
 }
 
 /**

@@ -102,6 +102,16 @@ describe("RaftCore, leader election (Raft paper §5.2)", () => {
     });
   }
 
+  it("elects a leader in one term when two servers request pre-votes at once", () => {
+    const cluster = Cluster.of(3, { random: () => 0 });
+    cluster.isolate("c");
+    for (const name of ["a", "b"]) cluster.tick(name, electionTicks);
+    const { term } = cluster.at("a").core;
+    cluster.settle();
+    const { core } = cluster.at("a");
+    assert.deepEqual([core.role, core.term], ["leader", term + 1]);
+  });
+
   it("draws a new timeout for each round to resolve split votes (§5.2)", () => {
     const drawn: string[] = [];
     const cluster = Cluster.of(3, { random: (name) => drawn.push(name) % 7 });

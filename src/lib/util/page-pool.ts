@@ -58,14 +58,21 @@ export class PagePool<Source extends object> {
 export function hasSameRows(a: unknown, b: unknown, depth = 3): boolean {
   if (a === b) return true;
   if (depth === 0) return false;
-  if (Array.isArray(a) && Array.isArray(b))
-    return a.length === b.length && a.every((row, at) => hasSameRows(row, b[at], depth - 1));
+  // A server compares every row of a list after each change, so these loops allocate no callbacks.
+  if (Array.isArray(a) && Array.isArray(b)) {
+    if (a.length !== b.length) return false;
+    for (let at = 0; at < a.length; at++)
+      if (a[at] !== b[at] && !hasSameRows(a[at], b[at], depth - 1)) return false;
+    return true;
+  }
   if (!isObjectLiteral(a) || !isObjectLiteral(b)) return false;
-  const names = Object.keys(a);
-  return (
-    hasSameRows(names, Object.keys(b), 1) &&
-    names.every((name) => hasSameRows(a[name], b[name], depth - 1))
-  );
+  const otherNames = Object.keys(b);
+  let count = 0;
+  for (const name in a) {
+    if (name !== otherNames[count++]) return false;
+    if (a[name] !== b[name] && !hasSameRows(a[name], b[name], depth - 1)) return false;
+  }
+  return count === otherNames.length;
 }
 
 function isObjectLiteral(value: unknown): value is Readonly<Record<string, unknown>> {

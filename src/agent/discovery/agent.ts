@@ -312,6 +312,11 @@ export class LocalAgent implements AsyncDisposable {
     this.#sync.serverUp();
   }
 
+  /** See `AntiEntropy.serverChanged`. */
+  serverChanged(): void {
+    this.#sync.serverChanged();
+  }
+
   /** Starts a full sync that the leader has requested of this agent alone. */
   syncNow(): void {
     this.#sync.syncNow();

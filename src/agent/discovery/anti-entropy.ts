@@ -163,8 +163,16 @@ export class AntiEntropy implements Disposable {
    * called when the agent's tokens change.
    */
   serverUp(): void {
-    this.#readFromLeader = true;
     this.#waiters.recordAnswer();
+    this.serverChanged();
+  }
+
+  /**
+   * Schedules such a sync after a server has changed its tags, as a restarted one does. A server also
+   * does that to report an outage, so registrations do not start to wait for the catalog again.
+   */
+  serverChanged(): void {
+    this.#readFromLeader = true;
     // An election brings several such events. Taking the earliest of several random delays would
     // crowd the pool's syncs into the start of the window.
     const isDueSoon = this.#dueAt - this.#options.platform.clock.now() < this.#splayWindowMs();

@@ -47,7 +47,9 @@ export async function startLocalAgent(
       members: () => pools?.lan.members().length ?? 1,
     }),
   );
-  subscribeToServerAvailable(agent, scope, () => local.serverUp());
+  subscribeToServerAvailable(agent, scope, (isUpdate) =>
+    isUpdate ? local.serverChanged() : local.serverUp(),
+  );
   scope.use(agent.tokens.onChange(() => local.serverUp()));
   if (pools !== undefined)
     scope.use(
@@ -80,11 +82,14 @@ export async function startLocalAgent(
   return local;
 }
 
-/** Calls `listener` whenever a server joins or a leader is elected, until the scope closes. */
+/**
+ * Calls `listener` whenever a server joins or a leader is elected, until the scope closes. With
+ * `isUpdate`, a server has only changed its tags.
+ */
 export function subscribeToServerAvailable(
   agent: RunningServer | RunningClient,
   scope: Scope,
-  listener: () => void,
+  listener: (isUpdate?: boolean) => void,
 ): void {
   if ("raft" in agent)
     scope.use(agent.raft.onLeadership(({ leader }) => leader !== undefined && listener()));
@@ -92,7 +97,7 @@ export function subscribeToServerAvailable(
   if (lan === undefined) return;
   scope.use(
     lan.onMember((event) => {
-      if (isServerUpEvent(event, agent.datacenter)) listener();
+      if (isServerUpEvent(event, agent.datacenter)) listener(event.change === "update");
     }),
   );
   scope.use(
@@ -101,7 +106,7 @@ export function subscribeToServerAvailable(
     }),
   );
   // Gossip can drop the new-leader event during a join, so call the listener after each join too.
-  scope.use(lan.onJoined(listener));
+  scope.use(lan.onJoined(() => listener()));
 }
 
 function isServerUpEvent({ change, member }: MemberEvent, datacenter: string): boolean {

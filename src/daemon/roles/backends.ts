@@ -80,6 +80,7 @@ export async function openAgentBackends(
   const cache = answers.openCachedReads({
     backend: common,
     random: platform.random,
+    getOutageMs: () => (!relay && store instanceof RemoteBackend ? store.outageMs : 0),
     acl: config.access.enabled ? acl : undefined,
   });
   // Each kind of caller has its own default token.

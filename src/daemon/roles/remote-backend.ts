@@ -86,6 +86,11 @@ export class RemoteBackend implements RpcBackend, TrackerFollower {
     return this.#options.servers.isOutage;
   }
 
+  /** See `ServerList.outageMs`. */
+  get outageMs(): number {
+    return this.#options.servers.outageMs;
+  }
+
   call<M extends MethodName>(
     method: M,
     request: MethodRequest<M>,

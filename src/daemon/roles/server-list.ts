@@ -33,6 +33,7 @@ export class ServerList {
   #originalOrder: string[] = [];
   #ranked: readonly Entry[] = [];
   #leaderAddress: string | undefined;
+  #outageSince: number | undefined;
 
   constructor(platform: ServerListPlatform) {
     this.#platform = platform;
@@ -55,6 +56,11 @@ export class ServerList {
   /** Whether no server is known, or each one was silent or had no leader at its last probe. */
   get isOutage(): boolean {
     return !hasLeader(this.#ranked[0]?.health ?? "silent");
+  }
+
+  /** The time since the agent noticed the present outage, or 0 if there is none. */
+  get outageMs(): number {
+    return this.#outageSince === undefined ? 0 : this.#platform.clock.now() - this.#outageSince;
   }
 
   /** The server that was last found to be the leader, unless it has failed or another is healthier. */
@@ -129,6 +135,8 @@ export class ServerList {
   }
 
   #rank(): void {
-    this.#ranked = rankServers(this.#shuffled, this.#platform.clock.now());
+    const now = this.#platform.clock.now();
+    this.#ranked = rankServers(this.#shuffled, now);
+    this.#outageSince = this.isOutage ? (this.#outageSince ?? now) : undefined;
   }
 }

@@ -66,6 +66,21 @@ describe("an answer that a client keeps", () => {
       assert.notEqual((await client.http("GET", HEALTH)).status, 200);
     }));
 
+  it("has its age with ?cached while the servers are silent [slow]", () =>
+    runScenario({ seed: 1, clients: 1 }, async (world, api) => {
+      const client = world.getAgent(3);
+      await register(api, "10.9.0.1");
+      const getAge = async () =>
+        Number((await client.http("GET", "/v1/health/service/web?cached")).headers["age"]);
+      assert.equal(await repeat(world, getAge), 0);
+      const partition = world.partition([client], world.agents);
+      await world.scheduler.sleep(10_000);
+      assert.ok((await getAge()) >= 6);
+      partition[Symbol.dispose]();
+      await world.scheduler.sleep(60_000);
+      assert.equal(await getAge(), 0);
+    }));
+
   it("ends with a restore [slow]", () =>
     runScenario({ seed: 1, clients: 1 }, async (world, api) => {
       const [server, client] = [world.getAgent(0), world.getAgent(3)];

@@ -32,6 +32,8 @@ export interface CachedReadsOptions {
   /** It must not add a default token. */
   readonly backend: Pick<RpcBackend, "call">;
   readonly random: RandomSource;
+  /** Returns for how long all servers have been silent or without a leader. */
+  readonly getOutageMs: () => number;
   /** Absent without ACLs. */
   readonly acl: CacheAcl | undefined;
 }
@@ -103,7 +105,9 @@ export class CachedReads implements Disposable {
         throw query.refusal ?? new KvorumError("unavailable", "Agent is stopping");
       // The cast is safe because the key of an entry includes the method.
       const response = copyResponse(query.answer.value as ReadResponse<unknown>);
-      return { response: response as MethodResponse<M>, hit, ageMs: query.ageMs };
+      // A blocking query fails only many seconds after its server has gone silent.
+      const ageMs = Math.max(query.ageMs, isFollowed ? this.#options.getOutageMs() : 0);
+      return { response: response as MethodResponse<M>, hit, ageMs };
     } finally {
       release(shared);
     }

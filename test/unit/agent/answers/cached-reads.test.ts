@@ -96,6 +96,7 @@ function createFixture(tokenTtlMs?: number) {
       tokenTtlMs === undefined
         ? undefined
         : { getDefaultToken: () => "t", tokenTtlMs, isWatched: () => false },
+    getOutageMs: () => 0,
     random: { int: () => 0, bytes: (count) => new Uint8Array(count) },
   });
   const services = (

@@ -356,8 +356,8 @@ export const RPC_METHODS = {
     returns<CatalogNodeDetails | undefined>(),
   ),
   /**
-   * Lists all instances, ordered by service name. With `address`, a server may omit those that do not
-   * have that IP address of their own.
+   * Lists all instances, ordered by service name. With `address`, a server may omit those that do
+   * not have that IP address of their own.
    */
   "Internal.Services": defineMethod(
     { ...CACHED_LIST, needsData: false },

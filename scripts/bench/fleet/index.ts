@@ -151,7 +151,9 @@ async function measureRestart(fleet: Fleet, note: Note): Promise<void> {
   note("elections after the first", "terms", (await servers.readTerm()) - term - 1);
 }
 
-/** Changes one instance, and returns the milliseconds from the request until the last agent has it. */
+/**
+ * Changes one instance, and returns the milliseconds from the request until the last agent has it.
+ */
 async function spreadChange({ service, crowd }: Fleet): Promise<number> {
   const sentAt = Date.now();
   const index = await service.changeOne();
@@ -190,7 +192,9 @@ async function startLoadMeter(
   };
 }
 
-/** Writes a key until `work` ends, and returns the longest latency. A put that fails is repeated. */
+/**
+ * Writes a key until `work` ends, and returns the longest latency. A put that fails is repeated.
+ */
 async function timePutsDuring({ api }: ServerProcess, work: Promise<void>): Promise<number> {
   let isDone = false;
   let slowestMs = 0;

@@ -4,8 +4,8 @@ import { realClock } from "../../../src/lib/platform/time/clock.ts";
 import { ConcurrencyLimiter } from "../../../src/lib/util/async/concurrency-limiter.ts";
 
 /**
- * Real agents each have a processor. Here, thousands of simultaneous dials would block the event loop
- * for longer than their own timeout.
+ * Real agents each have a processor. Here, thousands of simultaneous dials would block the event
+ * loop for longer than their own timeout.
  */
 const DIAL_LIMIT = { count: 64, maxWaitMs: 1_000, clock: realClock };
 

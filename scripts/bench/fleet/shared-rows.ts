@@ -12,8 +12,8 @@ const MAX_SHARED_ROWS = 16_384;
 const SAMPLED_BYTES = 512;
 
 /**
- * Makes all agents of this process share the instances that they receive, and decode equal pages only
- * once. Thousands of copies of a large service would not fit in one heap.
+ * Makes all agents of this process share the instances that they receive, and decode equal pages
+ * only once. Thousands of copies of a large service would not fit in one heap.
  */
 export function shareDecodedRows(): void {
   const codec = CALL_FORMS.find(({ method }) => method === "Health.ServiceNodes")?.response?.pages;

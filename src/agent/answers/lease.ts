@@ -55,7 +55,9 @@ export class AnswerLease implements Disposable {
   #tracker = "";
   #sequence = 0;
   #position: StreamPosition = { index: 0 };
-  /** A time before the server last vouched for the answers, and how far it was behind the leader. */
+  /**
+   * A time before the server last vouched for the answers, and how far it was behind the leader.
+   */
   #confirmedAt = Number.NEGATIVE_INFINITY;
   #lastContactMs = 0;
   /** The server's own time of that confirmation, if its heartbeats can follow it up. */

@@ -10,11 +10,15 @@ export const MAX_ANSWER_BYTES = {
   http: 16 * MIB,
   cached: 64 * MIB,
 } as const;
-/** Each answer with `?cached` holds a blocking query on a server, so their number has a limit too. */
+/**
+ * Each answer with `?cached` holds a blocking query on a server, so their number has a limit too.
+ */
 export const MAX_CACHED_ANSWERS = 1_024;
 /** Such an answer is forgotten after this time without a read, as in Consul. */
 export const CACHED_ANSWER_IDLE_MS = 72 * 3_600_000;
-/** How long such a read waits for the servers to check its token, before it gets the last answer. */
+/**
+ * How long such a read waits for the servers to check its token, before it gets the last answer.
+ */
 export const REAUTHORIZATION_WAIT_MS = 1_000;
 /** A server's answers refer to the rows of its state, and so take far less than their estimate. */
 export const SERVER_ANSWER_BYTES_FACTOR = 8;
@@ -30,13 +34,15 @@ export const FIRST_REFETCH_DELAY_MS = 900;
 export const REPEAT_WINDOW_MS = 10_000;
 
 /**
- * An agent holds the lists within these estimated sizes. A smaller one has about 30 instances or 300
- * small keys, and is sent whole more cheaply than it is compared.
+ * An agent holds the lists within these estimated sizes. A smaller one has about 30 instances or
+ * 300 small keys, and is sent whole more cheaply than it is compared.
  */
 export const MIN_HELD_LIST_BYTES = 64 * 1024;
 export const MAX_HELD_LIST_BYTES = 32 * MIB;
 export const MAX_HELD_LISTS_BYTES = 64 * MIB;
-/** A list is forgotten after this time without a read. It exceeds a blocking query's usual limit. */
+/**
+ * A list is forgotten after this time without a read. It exceeds a blocking query's usual limit.
+ */
 export const HELD_LIST_IDLE_MS = 15 * 60_000;
 /** A change costs the agent one page, which has about this size or this many rows. */
 export const HELD_PAGE_BYTES = 128 * 1024;

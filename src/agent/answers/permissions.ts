@@ -6,7 +6,9 @@ import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { DEFAULT_READ_OPTIONS, type Question, type RpcBackend } from "../../model/index.ts";
 
-/** The first pause while no server tracks the permissions. A tracker takes three reads to set up. */
+/**
+ * The first pause while no server tracks the permissions. A tracker takes three reads to set up.
+ */
 const FIRST_RETRY_DELAY_MS = 100;
 /** The pause grows to `acl.token_ttl`, but at least to this. */
 const MIN_LONGEST_RETRY_DELAY_MS = 2_000;
@@ -27,9 +29,9 @@ interface PermissionStore {
 }
 
 /**
- * Keeps a token's permissions as a tracked answer, for as long as the store has other answers of that
- * token that it may serve without a server. It discards those when the permissions change, because an
- * outage could otherwise bring a forbidden one back.
+ * Keeps a token's permissions as a tracked answer, for as long as the store has other answers of
+ * that token that it may serve without a server. It discards those when the permissions change,
+ * because an outage could otherwise bring a forbidden one back.
  */
 export class PermissionWatches implements Disposable {
   readonly #clock: Clock;
@@ -64,7 +66,8 @@ export class PermissionWatches implements Disposable {
   async #watch(token: string, signal: AbortSignal): Promise<void> {
     const question = this.#createQuestion(token);
     const maxDelayMs = Math.max(MIN_LONGEST_RETRY_DELAY_MS, this.#source.tokenTtlMs);
-    // The first read precedes those of the other answers. If it fails, their permissions are unknown.
+    // The first read precedes those of the other answers. If it fails, their permissions are
+    // unknown.
     let known = (await asPromise(() => question.fetch(undefined)).catch(crashOnBug))?.value;
     for (let attempts = 0; !signal.aborted; attempts++) {
       // If the servers refuse the token, the store itself discards all of its answers.

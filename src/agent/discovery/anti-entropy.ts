@@ -168,8 +168,9 @@ export class AntiEntropy implements Disposable {
   }
 
   /**
-   * Schedules such a sync after a server has changed its tags, as a restarted one does. A server also
-   * does that to report an outage, so registrations do not start to wait for the catalog again.
+   * Schedules such a sync after a server has changed its tags, as a restarted one does. A server
+   * also does that to report an outage, so registrations do not start to wait for the catalog
+   * again.
    */
   serverChanged(): void {
     this.#readFromLeader = true;

@@ -61,7 +61,9 @@ export interface FeedRequest {
   readonly stream?: boolean | undefined;
   /** Receives listings at full speed, for a consumer that may be slow. */
   readonly readsAhead?: boolean;
-  /** Set if the consumer never modifies a row. Listings of blocking queries then share their rows. */
+  /**
+   * Set if the consumer never modifies a row. Listings of blocking queries then share their rows.
+   */
   readonly sharesRows?: boolean;
   /** Returns the keys that ACLs must not hide. A listing that hides one gets no `synced`. */
   readonly getRequiredKeys?: (() => readonly string[]) | undefined;

@@ -26,7 +26,8 @@ interface ParsedList {
  * Parses successive responses to one query. A row that has the same bytes as a row of the previous
  * response is not parsed again, and is the same object, so callers must not modify the results.
  *
- * It compares bytes, so it needs nothing from the agent, and a result never depends on earlier ones.
+ * It compares bytes, so it needs nothing from the agent, and a result never depends on earlier
+ * ones.
  */
 export class ListParser {
   #previous: ParsedList | undefined;

@@ -4,8 +4,8 @@ import { compareStrings } from "../../lib/util/sort-steps.ts";
 import type { CatalogNode, InstanceWithChecks } from "../../model/index.ts";
 
 /**
- * Returns the address of a lowercase name such as `4.3.2.1.in-addr.arpa`, or `undefined` if the name
- * stands for none (RFC 1035 §3.5, RFC 3596 §2.5).
+ * Returns the address of a lowercase name such as `4.3.2.1.in-addr.arpa`, or `undefined` if the
+ * name stands for none (RFC 1035 §3.5, RFC 3596 §2.5).
  */
 export function parseReverseName(name: string): string | undefined {
   const labels = name.split(".").slice(0, -2).reverse();

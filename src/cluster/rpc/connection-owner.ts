@@ -33,8 +33,8 @@ export interface RpcConnectionOwner<L> {
   readonly security: RpcTlsConfig;
   readonly admission: RpcAdmission | undefined;
   /**
-   * Calls `start`, now or later, when it is the turn of an incoming TLS handshake. The link disposes
-   * of the result when the handshake has ended.
+   * Calls `start`, now or later, when it is the turn of an incoming TLS handshake. The link
+   * disposes of the result when the handshake has ended.
    */
   paceHandshake(remote: string, start: () => void): Disposable | undefined;
   /** Called when TLS negotiation fails. The connection is being closed. */

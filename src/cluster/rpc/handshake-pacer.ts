@@ -9,8 +9,8 @@ interface Handshake {
 }
 
 /**
- * Paces the TLS handshakes of a returning fleet, each of which takes a few milliseconds of CPU time.
- * At most one starts in each event-loop tick, so that Raft and requests run between them.
+ * Paces the TLS handshakes of a returning fleet, each of which takes a few milliseconds of CPU
+ * time. At most one starts in each event-loop tick, so that Raft and requests run between them.
  *
  * The newest starts first. If more agents wait than the server can serve before their timeout, the
  * oldest would give up during its handshake, and so would every one after it.
@@ -32,14 +32,17 @@ export class HandshakePacer {
   }
 
   /**
-   * Keeps the next tick short, because more connections may wait in the kernel. Node.js accepts only
-   * one in each tick, and another server's connection gets its priority only once it is accepted.
+   * Keeps the next tick short, because more connections may wait in the kernel. Node.js accepts
+   * only one in each tick, and another server's connection gets its priority only once it is
+   * accepted.
    */
   recordAccept(): void {
     this.#hasAccepted = true;
   }
 
-  /** Calls `start` in a later tick. Dispose of the result when the handshake ends or is abandoned. */
+  /**
+   * Calls `start` in a later tick. Dispose of the result when the handshake ends or is abandoned.
+   */
   enqueue(start: () => void): Disposable {
     const handshake: Handshake = { start };
     this.#waiting.push(handshake);

@@ -104,7 +104,8 @@ export class CallFailureReporter {
 
 /**
  * Reports the first of the agent's certificates to expire soon. One that is known to be renewed may
- * be short-lived, so it must also be in the last quarter of its lifetime. A server has no `limiter`.
+ * be short-lived, so it must also be in the last quarter of its lifetime. A server has no
+ * `limiter`.
  */
 export function reportCertificateExpiry(
   lan: TagOwner,

@@ -20,7 +20,9 @@ export function hashRow(row: unknown): RowHash {
   return { hash: digest, bytes: encoded.length };
 }
 
-/** Sorts the members of objects and drops undefined ones, because decoding does not preserve them. */
+/**
+ * Sorts the members of objects and drops undefined ones, because decoding does not preserve them.
+ */
 function sortMembers(value: unknown): unknown {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value;
   if (Array.isArray(value)) return ["list", ...value.map(sortMembers)];

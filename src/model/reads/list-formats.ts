@@ -70,7 +70,9 @@ export function hasDifferences(method: ListMethodName, request: ListRequest): bo
   return excludes?.(request as never) !== true;
 }
 
-/** Identifies the rows that a request asks for, before ACLs and its filter expression select some. */
+/**
+ * Identifies the rows that a request asks for, before ACLs and its filter expression select some.
+ */
 export function getListName(method: ListMethodName, request: ListRequest): string {
   const { options: _, ...fields } = request;
   return method + JSON.stringify(fields);

@@ -80,7 +80,10 @@ export function createUnknownTokenError(): KvorumError {
   return new KvorumError("permission-denied", "ACL not found");
 }
 
-/** Reports whether a caller is told that ACLs have hidden rows. An anonymous one must not learn that. */
+/**
+ * Reports whether a caller is told that ACLs have hidden rows. An anonymous one must not learn
+ * that.
+ */
 export function reportsHiddenRows(requester: AuthorizationContext | undefined): boolean {
   return requester?.authorizer.accessorId !== ANONYMOUS_TOKEN_ID;
 }

@@ -105,7 +105,9 @@ export class AnswerTrackers implements Disposable {
     return this.#catchUp(tracker) ? this.#describe(tracker, floorIndex) : undefined;
   }
 
-  /** Invalidates all that has changed up to the present state. Returns whether the tracker is open. */
+  /**
+   * Invalidates all that has changed up to the present state. Returns whether the tracker is open.
+   */
   #catchUp(tracker: AnswerTracker | undefined): tracker is AnswerTracker {
     // The state can be ahead of its watchers between two entries of a batch.
     this.#options.state.hub.flush();

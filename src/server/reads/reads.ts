@@ -212,14 +212,18 @@ export class ReadRouter {
     return readLargeList(large as LargeRead<unknown>, this.#context.state, this.#deps.streams);
   }
 
-  /** A result raises the caller's floor, which the followers must reach even if this leader dies. */
+  /**
+   * A result raises the caller's floor, which the followers must reach even if this leader dies.
+   */
   #announce({ options }: PendingRead, result: IndexedResult<unknown>): void {
     const { raft, state } = this.#context;
     if (options.minAppliedIndex !== undefined)
       raft.announceCommit(state.toLogIndex(result.dataIndex ?? getReportedIndex(result)));
   }
 
-  /** Records the version that a waiting agent holds, because the next change is compared with it. */
+  /**
+   * Records the version that a waiting agent holds, because the next change is compared with it.
+   */
   #recordBeforeBlocking(
     read: PendingRead,
     difference: DifferenceRead,

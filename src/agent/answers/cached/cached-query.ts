@@ -6,7 +6,9 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { Listeners } from "../../../lib/util/listeners.ts";
 import type { FetchedAnswer } from "../../../model/index.ts";
 
-/** The pause after a failure doubles from the fourth one, and has up to 100% jitter, as in Consul. */
+/**
+ * The pause after a failure doubles from the fourth one, and has up to 100% jitter, as in Consul.
+ */
 const RETRY_DELAY_MS = 250;
 const RETRIES_BEFORE_BACKOFF = 3;
 const MAX_RETRY_DELAY_MS = 60_000;

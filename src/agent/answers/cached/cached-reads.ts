@@ -118,7 +118,9 @@ export class CachedReads implements Disposable {
     for (const { query } of this.#queries.values()) query[Symbol.dispose]();
   }
 
-  /** A prepared query can have its own token, and another datacenter has its own copy of the ACLs. */
+  /**
+   * A prepared query can have its own token, and another datacenter has its own copy of the ACLs.
+   */
   #needsAuthorization(query: CachedQuery, isFollowed: boolean, datacenter: string): boolean {
     const { acl } = this.#options;
     if (acl === undefined || (isFollowed && acl.isWatched(datacenter))) return false;

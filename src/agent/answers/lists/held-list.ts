@@ -73,7 +73,9 @@ export class HeldList {
     return this.#whole;
   }
 
-  /** Returns the joined hashes of the rows, and sets `version`. It yields after each hashed page. */
+  /**
+   * Returns the joined hashes of the rows, and sets `version`. It yields after each hashed page.
+   */
   *hashRows(): Generator<void, string> {
     let joined = "";
     for (const page of this.pages) {

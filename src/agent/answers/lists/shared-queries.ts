@@ -33,9 +33,9 @@ interface SharedQuery {
 /**
  * Sends one blocking query for all callers with the same question, token and options.
  *
- * A caller gets only the response to a request that was sent after it had asked, so every consistency
- * mode keeps its guarantees. Those that have joined a waiting query therefore share a second request
- * when it wakes.
+ * A caller gets only the response to a request that was sent after it had asked, so every
+ * consistency mode keeps its guarantees. Those that have joined a waiting query therefore share a
+ * second request when it wakes.
  */
 export class SharedQueries {
   readonly #options: SharedQueriesOptions;

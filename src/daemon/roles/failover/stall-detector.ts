@@ -128,7 +128,9 @@ export class StallDetector {
     });
   }
 
-  /** Observes the servers from which no prompt reply is due: those of watches, and unhealthy ones. */
+  /**
+   * Observes the servers from which no prompt reply is due: those of watches, and unhealthy ones.
+   */
   #review(): void {
     const { servers, platform } = this.#options;
     const now = platform.clock.now();

@@ -1,7 +1,9 @@
 import type { GossipService } from "../../../cluster/gossip/index.ts";
 import type { RandomSource } from "../../../lib/platform/index.ts";
 
-/** Gossip needs several seconds to spread this many changes, and other news has to wait meanwhile. */
+/**
+ * Gossip needs several seconds to spread this many changes, and other news has to wait meanwhile.
+ */
 export const MAX_AGENTS_PER_FAULT_TAG = 100;
 
 /**
@@ -9,7 +11,8 @@ export const MAX_AGENTS_PER_FAULT_TAG = 100;
  * every agent, so a fault that thousands share would congest gossip for many minutes.
  *
  * Agents notice a shared fault at the same moment, before they can see each other's tags. Each one
- * therefore reports with the probability that fills the free places, and doubles it at each attempt.
+ * therefore reports with the probability that fills the free places, and doubles it at each
+ * attempt.
  */
 export class FaultTagLimiter {
   readonly #lan: Pick<GossipService, "members" | "localMember">;

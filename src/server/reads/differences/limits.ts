@@ -18,7 +18,9 @@ export const MAX_RETAINED_LIST_STATES = 1_024;
 /** Estimated memory of one list with its earlier states, and of all lists. */
 export const MAX_LIST_HISTORY_BYTES = 64 * MIB;
 export const MAX_LIST_HISTORIES_BYTES = 256 * MIB;
-/** A list is forgotten after this time without a read. It exceeds a blocking query's usual limit. */
+/**
+ * A list is forgotten after this time without a read. It exceeds a blocking query's usual limit.
+ */
 export const LIST_HISTORY_IDLE_MS = 15 * 60_000;
 
 /** The comparisons with a list's newest state that are kept for other agents. */
@@ -27,9 +29,9 @@ export const MAX_SHARED_COMPARISONS = 256;
 export const MAX_DIFFERENCE_BYTES = 4 * MIB;
 
 /**
- * A server answers the blocking queries of one list at most at this interval, after a burst of 5,000.
- * A list that changes constantly then takes about a fifth of a core, and each response covers more
- * changes as the fleet grows.
+ * A server answers the blocking queries of one list at most at this interval, after a burst of
+ * 5,000. A list that changes constantly then takes about a fifth of a core, and each response
+ * covers more changes as the fleet grows.
  */
 export const WATCHER_INTERVAL_MS = 0.5;
 export const WATCHER_BURST_MS = 2_500;

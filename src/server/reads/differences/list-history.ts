@@ -112,7 +112,9 @@ export class ListHistory implements Disposable {
     return Math.max(0, this.#busyUntil - now);
   }
 
-  /** Drops the oldest states that exceed the limits, and returns the estimated memory of the rest. */
+  /**
+   * Drops the oldest states that exceed the limits, and returns the estimated memory of the rest.
+   */
   trim(): number {
     let bytes = this.#states.at(-1)?.rowBytes ?? 0;
     let count = 0;

@@ -67,8 +67,8 @@ export class ListState {
 
   /**
    * Returns the rows that pass a test. It tests only the rows that are newer than the last of the
-   * `earlier` states to which the test was applied. All callers with the same outcome share the rest
-   * of the work.
+   * `earlier` states to which the test was applied. All callers with the same outcome share the
+   * rest of the work.
    */
   *select(test: RowTest, earlier: readonly ListState[]): Generator<void, Selection> {
     const known = this.#byTest.get(test.key);

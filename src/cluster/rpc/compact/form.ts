@@ -1,9 +1,8 @@
 /**
- * Identifies the layout of all compact forms. Increment it when any of them changes, unless the
- * change appends a field that an older agent may ignore. Two agents use the forms only if their
- * hellos have the same number, and otherwise send fields by name.
+ * Identifies the layout of all compact forms. Increment it when any of them changes. Two agents use
+ * the forms only if their hellos have the same number, and otherwise send fields by name.
  */
-export const COMPACT_FORMS_VERSION = 4;
+export const COMPACT_FORMS_VERSION = 5;
 
 /** The number that the previous release announces. An agent with a lower one is older. */
 export const PREVIOUS_FORMS_VERSION = 4;

@@ -20,7 +20,7 @@ const named = (fields: string) => Object.fromEntries(fields.split(" ").map((name
 const send = (value: unknown) => decodeMsgpack(encodeMsgpack(value)) as never;
 
 const options = named(
-  "datacenter token consistency maxStaleMs minIndex minAppliedIndex maxWaitMs filter acceptsPages floorEpoch tracking",
+  "datacenter token consistency maxStaleMs minIndex minAppliedIndex maxWaitMs filter acceptsPages floorEpoch tracking held",
 );
 const meta = named(
   "index dataIndex lastContactMs knownLeader filteredByAcls penultimateKey epoch isTracked",
@@ -141,7 +141,7 @@ describe("compact forms", () => {
     ]);
     const layout = encodeMsgpack([calls, RAFT_MESSAGES.map(packRaftMessage)]);
     const hash = createHash("sha256").update(layout).digest("hex").slice(0, 12);
-    assert.deepEqual([COMPACT_FORMS_VERSION, hash], [4, "442352bb88e2"]);
+    assert.deepEqual([COMPACT_FORMS_VERSION, hash], [5, "6ff8394ad049"]);
   });
 
   it("are used only with a peer that has the same ones", () => {

@@ -38,6 +38,7 @@ const RUNS = {
     "health crashes",
     "objects engine tenants promotions demotions transfers",
     `kept-answers acls partitions pauses crashes transfers ${LOSSY}`,
+    `held-lists acls restores partitions crashes small-pages ${LOSSY}`,
   ],
   workloads: [
     "swarm swarm-services engine-faults crashes slow-terms",

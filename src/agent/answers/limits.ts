@@ -5,14 +5,16 @@ const MIB = 1024 * 1024;
  * so that neither unknown names nor HTTP reads can evict the answers that DNS needs in an outage.
  */
 export const MAX_ANSWER_BYTES = {
+  /** DNS answers with records. */
   dns: 32 * MIB,
+  /** DNS answers without records. */
   empty: MIB,
+  /** Stale HTTP reads, and the permissions of tokens. */
   http: 16 * MIB,
+  /** Reads with `?cached`. */
   cached: 64 * MIB,
 } as const;
-/**
- * Each answer with `?cached` holds a blocking query on a server, so their number has a limit too.
- */
+/** Each answer with `?cached` holds a blocking query on a server, which limits their number. */
 export const MAX_CACHED_ANSWERS = 1_024;
 /** Such an answer is forgotten after this time without a read, as in Consul. */
 export const CACHED_ANSWER_IDLE_MS = 72 * 3_600_000;

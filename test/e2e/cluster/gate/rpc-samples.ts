@@ -60,7 +60,8 @@ export function buildRpcSample(
     id: method.startsWith("Session") ? ids.session : ids.query,
     nodeId: ids.node,
     taskId: ids.task,
-    address,
+    // An address would narrow these lists to no rows.
+    address: method === "Catalog.Nodes" || method === "Internal.Services" ? undefined : address,
     write,
     ...fillFields(false, "rotate status evict dryRun"),
     ...(method.startsWith("Kubernetes") && {

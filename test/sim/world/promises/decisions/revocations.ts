@@ -111,12 +111,18 @@ export async function replaceGossipKey(
 
 export function refuseGossipKey(site: Site, key: string): Decision {
   let hasAskedAll = false;
-  const ask = async (agent: WorldAgent): Promise<Finding> =>
-    (await acceptsGossipKey(site, agent, key)) ? broken(`${agent.name} accepts it`) : undefined;
+  /** An agent that was off learns of the removal only when it has reached the cluster again. */
+  let uninformed = site.absent;
+  const ask = async (agent: WorldAgent): Promise<Finding> => {
+    if (await acceptsGossipKey(site, agent, key))
+      return (agent === uninformed ? unsure : broken)(`${agent.name} accepts it`);
+    return undefined;
+  };
   return {
     async probe(agent, isSettled) {
       const asked = isSettled && !hasAskedAll ? site.running : [agent];
       hasAskedAll ||= isSettled;
+      if (isSettled && uninformed !== site.absent) uninformed = undefined;
       countGossipKey();
       return (await Promise.all(asked.map(ask))).find((finding) => finding !== undefined);
     },

@@ -17,7 +17,7 @@ import {
 } from "./limits.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
 
-/** This many writes take about 5 ms. */
+/** The heartbeats that are sent before yielding to the event loop. They take about 5 ms. */
 const HEARTBEATS_PER_SLICE = 125;
 /** A heartbeat is overdue once it is late by this share of the interval. */
 const MAX_LATENESS_RATIO = 0.2;
@@ -191,7 +191,7 @@ export class HeartbeatReceiver implements TrackerFollower {
   }
 
   #subscribe(tracker: string): void {
-    // A peer ignores a frame of an unknown kind only if it starts with a number.
+    // The leading 0 lets an older peer ignore this frame. It would otherwise close the connection.
     if (tracker !== this.#tracker)
       this.#outbox.urgent(FRAME_KIND.startHeartbeats, encodeMsgpack([0, tracker]));
     this.#tracker = tracker;

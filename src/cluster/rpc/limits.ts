@@ -11,7 +11,7 @@ export const MAX_CONCURRENT_HANDSHAKES = 32;
 export const HANDSHAKE_SLOT_MS = 250;
 /** How long handshakes may pause while new connections keep arriving. */
 export const MAX_HANDSHAKE_PAUSE_MS = 20;
-/** Maximum size of what a peer sends while its handshake waits. One TLS record is smaller. */
+/** Maximum bytes buffered from a peer whose TLS handshake is queued. It exceeds one TLS record. */
 export const MAX_WAITING_HANDSHAKE_BYTES = 32 * 1024;
 /**
  * Dial timeout. Consul uses 10 s, but for Raft a server that does not respond within 2 s is

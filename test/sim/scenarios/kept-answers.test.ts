@@ -77,8 +77,9 @@ describe("an answer that a client keeps", () => {
       await world.scheduler.sleep(10_000);
       assert.ok((await getAge()) >= 6);
       partition[Symbol.dispose]();
-      await world.scheduler.sleep(60_000);
-      assert.equal(await getAge(), 0);
+      const deadline = world.scheduler.now + 60_000;
+      for (; (await getAge()) !== 0; await world.scheduler.sleep(500))
+        assert.ok(world.scheduler.now < deadline, "the age has not returned to 0");
     }));
 
   it("ends with a restore [slow]", () =>

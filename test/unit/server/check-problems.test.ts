@@ -36,7 +36,7 @@ describe("listCheckProblems", () => {
     assert.deepEqual(assess(t, ""), { problems: ["api 19/20", "web 19/20"], reads: 2 });
   });
 
-  it("assesses no other service for the page of one", (t) => {
+  it("assesses only the requested service when the overview names one", (t) => {
     assert.deepEqual(assess(t, "Web"), { problems: ["web 19/20"], reads: 1 });
   });
 });

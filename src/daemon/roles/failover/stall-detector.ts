@@ -150,7 +150,7 @@ export class StallDetector {
     if (heartbeats !== undefined)
       this.#watchProbeIntervalMs = Math.max(MIN_WATCH_PROBE_INTERVAL_MS, heartbeats.intervalMs);
     const remainingMs = heartbeats?.remainingMs ?? 0;
-    // Only a probe ends a suspicion.
+    // A stalled or unhealthy server is probed even if its heartbeats arrive on time.
     const isSuspect = this.#stalls.has(server.name) || servers.getHealth(server) !== "healthy";
     if (remainingMs > 0 && !isSuspect) return remainingMs;
     this.check(server);

@@ -75,7 +75,8 @@ export function* compareWithHeld(
   if (rowHashes !== undefined) return compareUpload(rowHashes, target, context);
   const found = findComparison(version, target, context);
   if (found === undefined) return { kind: "unknown-version" };
-  // A caller must not learn that it has guessed the version of rows that it may not see.
+  // A version is a hash of the rows, so accepting one with hidden rows would let a caller confirm
+  // a guess of their contents.
   const { comparison, removed } = found;
   const visible = viewer.acls === undefined ? removed : yield* applyTest(viewer.acls, removed);
   return visible.length === removed.length ? comparison : { kind: "unknown-version" };

@@ -34,7 +34,7 @@ export interface DifferenceReadDeps {
   readonly clock: Clock;
   readonly filters: FilterCache;
   readonly histories: ListHistories;
-  /** Admits the work that takes more than one step. */
+  /** Limits the concurrent comparisons that are too long to finish in one event-loop tick. */
   readonly queue: FairQueue;
 }
 

@@ -1,4 +1,4 @@
-// One state of a list, and the parts of it that different callers get.
+// A snapshot of a list's rows, and the subsets that each caller's ACLs and filter select.
 
 import {
   getListVersion,

@@ -119,7 +119,7 @@ describe("a list that an agent holds [slow]", () => {
     assert.ok(outcome === "edits" && rows < 200, `${outcome} with ${rows} rows in the first page`);
   });
 
-  it("costs the server only the changed rows' ACL checks for each token", async () => {
+  it("checks only the changed rows against each token's ACLs", async () => {
     using agent = new ListAgent(site.servers.leader.backend);
     const tokens = [(await site.createToken("none")).token, (await site.createToken("2")).token];
     const readAll = () => Promise.all(tokens.map((token) => agent.read(HEALTH, WEB, { token })));

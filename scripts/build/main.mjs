@@ -234,7 +234,7 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
   ...[
     "src/workloads/agent/network/proxy-process/main.ts",
     "src/workloads/daemon/dns-proxy/main.ts",
-    "src/cli/consul/lock/watchdog-main.ts",
+    "src/cli/program/watchdog-main.ts",
   ].map((entry) =>
     build({
       ...options,

@@ -27,7 +27,7 @@ export interface ChildProcessOptions {
 }
 
 /** Success, or a failure with a Go-style error message. `exitCode` is what a shell would report. */
-type ChildProcessResult = { readonly exitCode: number } & (
+export type ChildProcessResult = { readonly exitCode: number } & (
   | { readonly kind: "done" }
   | { readonly kind: "not-started"; readonly reason: string }
   | { readonly kind: "failed"; readonly reason: string; readonly wasKilled: boolean }

@@ -8,8 +8,8 @@ import { startChildProcess } from "../child.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
-import { STOP_GRACE_MS, stopProcessTree } from "./lock/process-tree.ts";
-import { startWatchdog } from "./lock/watchdog.ts";
+import { STOP_GRACE_MS, stopProcessTree } from "../program/process-tree.ts";
+import { startWatchdog } from "../program/watchdog.ts";
 
 const CHILD_FAILED = 2;
 const NS_PER_MS = 1_000_000n;

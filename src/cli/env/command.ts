@@ -9,8 +9,9 @@ import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
 import { COMMON_FOREIGN_FLAGS } from "../foreign-flags.ts";
 import { LAYER_LISTS_FLAG, parseListStyle } from "../keys/tree.ts";
+import { SupervisedProgram } from "../program/supervised-program.ts";
 import { DeferredSaves } from "./deferred-saves.ts";
-import { ProgramSupervisor } from "./supervisor.ts";
+import { SettingsTrial } from "./settings-trial.ts";
 import { buildVariables, type NamingOptions } from "./variables.ts";
 
 const DEFAULT_WAIT_MS = 1_000;
@@ -79,11 +80,16 @@ async function runProgram(
   const log = (message: string): void =>
     terminal.error(`kvorum env: ${escapeToSingleLine(message)}`);
   await using saves = new DeferredSaves();
-  using supervisor = new ProgramSupervisor({
+  using program = new SupervisedProgram({
     words: flags.rest,
-    waitMs: readDurationMs(flags, "wait", DEFAULT_WAIT_MS),
     killTimeoutMs: readDurationMs(flags, "kill-timeout", DEFAULT_KILL_TIMEOUT_MS),
     terminal,
+    log,
+  });
+  using trial = new SettingsTrial({
+    program,
+    buildEnvironment: (variables) => ({ ...terminal.env, ...Object.fromEntries(variables) }),
+    waitMs: readDurationMs(flags, "wait", DEFAULT_WAIT_MS),
     log,
     onConfirmed: (variables) => saves.release(variables),
   });
@@ -95,8 +101,8 @@ async function runProgram(
       (merged) => buildVariables(merged, naming),
       {
         cacheFile: flags.string("cache-file"),
-        signal: supervisor.stopped,
-        onChange: (variables) => supervisor.update(variables),
+        signal: program.stopped,
+        onChange: (variables) => trial.update(variables),
         deferSave: (variables, save) => saves.hold(variables, save),
         ...createErrorLog(client, log),
       },
@@ -104,9 +110,9 @@ async function runProgram(
     if (flags.bool("once")) await settings[Symbol.asyncDispose]();
     // From here on, the exit code is the program's, so advice about a request would mislead.
     client.stopAdvising();
-    return await supervisor.run(settings.value);
+    return await trial.run(settings.value);
   } catch (error) {
-    if (supervisor.stopped.aborted) return supervisor.stopExitCode;
+    if (program.stopped.aborted) return program.stopExitCode;
     if (!(error instanceof StatusError)) throw error;
     throw new KvorumError(error.code, client.describeError(error), { cause: error });
   }

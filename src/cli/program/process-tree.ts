@@ -5,7 +5,7 @@ import {
   readKernelFile,
   realClock,
   sleepUnlessAborted,
-} from "../../../lib/platform/index.ts";
+} from "../../lib/platform/index.ts";
 
 /** Grace period between SIGTERM and SIGKILL. Matches Consul. */
 export const STOP_GRACE_MS = 5_000;
@@ -19,12 +19,16 @@ interface ProcessEntry {
 
 /**
  * Stops a process, its descendants and the members of their sessions, and waits until all have
- * exited. Sends SIGTERM, and SIGKILL after `graceMs`.
+ * exited. Sends `signal`, and SIGKILL after `graceMs`.
  */
-export async function stopProcessTree(root: number, graceMs: number): Promise<void> {
+export async function stopProcessTree(
+  root: number,
+  graceMs: number,
+  signal: NodeJS.Signals = "SIGTERM",
+): Promise<void> {
   const killAt = realClock.now() + graceMs;
   let members = await findMembers(root, []);
-  for (const pid of members) sendSignal(pid, "SIGTERM");
+  for (const pid of members) sendSignal(pid, signal);
   while (members.length > 0) {
     if (realClock.now() >= killAt) for (const pid of members) sendSignal(pid, "SIGKILL");
     await sleepUnlessAborted(realClock, POLL_INTERVAL_MS);

@@ -2,7 +2,7 @@
 // line of its input is `PID DEADLINE`, in milliseconds of the system's monotonic clock. If the
 // input ends without a line, the argument names a variable in the command's environment.
 import { createInterface } from "node:readline";
-import { realClock } from "../../../lib/platform/index.ts";
+import { realClock } from "../../lib/platform/index.ts";
 import { findProcessesWithVariable, STOP_GRACE_MS, stopProcessTree } from "./process-tree.ts";
 import { readSystemClockMs } from "./watchdog.ts";
 

@@ -24,24 +24,28 @@ export const CLIENT_FLAGS: readonly FlagSpec[] = [
   {
     name: "ca-file",
     kind: "string",
+    mayBeEmpty: true,
     value: "value",
     help: "Path to a CA certificate to trust for HTTPS. Can also be set with CONSUL_CACERT.",
   },
   {
     name: "ca-path",
     kind: "string",
+    mayBeEmpty: true,
     value: "value",
     help: "Path to a directory of CA certificates to trust for HTTPS. Can also be set with CONSUL_CAPATH.",
   },
   {
     name: "client-cert",
     kind: "string",
+    mayBeEmpty: true,
     value: "value",
     help: "Path to a client certificate for HTTPS. Can also be set with CONSUL_CLIENT_CERT.",
   },
   {
     name: "client-key",
     kind: "string",
+    mayBeEmpty: true,
     value: "value",
     help: "Path to the client certificate's private key. Can also be set with CONSUL_CLIENT_KEY.",
   },
@@ -60,12 +64,14 @@ export const CLIENT_FLAGS: readonly FlagSpec[] = [
   {
     name: "tls-server-name",
     kind: "string",
+    mayBeEmpty: true,
     value: "value",
     help: "Server name to verify in the agent's certificate. Can also be set with CONSUL_TLS_SERVER_NAME.",
   },
   {
     name: "token",
     kind: "string",
+    mayBeEmpty: true,
     value: "value",
     help: "ACL token to use for the request. Can also be set with KVORUM_HTTP_TOKEN or CONSUL_HTTP_TOKEN.",
   },
@@ -95,6 +101,7 @@ export const SERVER_FLAGS: readonly FlagSpec[] = [
 export const NAMESPACE_FLAG: FlagSpec = {
   name: "namespace",
   kind: "string",
+  mayBeEmpty: true,
   value: "default",
   help: "Namespaces are a Consul Enterprise feature. Only default is accepted, and it has no effect.",
 };
@@ -108,6 +115,7 @@ export const IDEMPOTENCY_KEY_FLAG: FlagSpec = {
 export const MESSAGE_FLAG: FlagSpec = {
   name: "message",
   kind: "string",
+  mayBeEmpty: true,
   help: "The reason for the change, which kv history shows. At most 500 characters.",
 };
 

@@ -2,6 +2,19 @@
 import { quoteGoString } from "../lib/util/encoding/go-quote.ts";
 import type { FlagSpec, ParsedFlags } from "./flags.ts";
 
+/** What every command declares about its command line, in Consul's and in Docker's syntax. */
+export interface CommandDeclaration {
+  /** The text that follows `Usage: kvorum`. It declares the arguments: see `parseUsage`. */
+  readonly usage: string;
+  /**
+   * Whether the command line describes a change to a cluster, an agent or credentials. Such a
+   * command does not run if a part of that description is missing or would be ignored.
+   */
+  readonly writes: boolean;
+  /** The placeholder of an argument that may be empty, although the command writes. */
+  readonly mayBeEmpty?: string;
+}
+
 /** What a usage line declares. */
 export interface CommandSyntax {
   /** The words that select the command, such as `kv put`. */

@@ -1,5 +1,10 @@
 import type { Environment } from "../api/client/index.ts";
-import { type CommandSyntax, describeMisplacedArguments, parseUsage } from "./arguments.ts";
+import {
+  type CommandDeclaration,
+  type CommandSyntax,
+  describeMisplacedArguments,
+  parseUsage,
+} from "./arguments.ts";
 import {
   FlagError,
   FlagSet,
@@ -52,9 +57,7 @@ interface ArgumentMessages {
   readonly advice?: string;
 }
 
-export interface Command {
-  /** The text that follows `Usage: kvorum`. It declares the arguments: see `parseUsage`. */
-  readonly usage: string;
+export interface Command extends CommandDeclaration {
   readonly argumentMessages?: ArgumentMessages;
   /** A flag that replaces the command's argument. With this flag, the command takes none. */
   readonly argumentFlag?: string;
@@ -106,7 +109,7 @@ export async function runCommand(
   if (!checkArguments(command, parsed, terminal)) return command.flagErrorExitCode ?? 1;
   const flags = new FlagSet(parsed);
   const dropped =
-    describeIgnoredInput(parseUsage(command.usage), parsed, "-") ??
+    describeIgnoredInput(command, specs, parsed, "-") ??
     (own.includes(PRETTY_FORMAT_FLAG) ? describeUnknownFormat(flags) : undefined);
   if (dropped !== undefined) {
     terminal.error(dropped);

@@ -20,6 +20,7 @@ const AUTOMATIC_REMOVALS: Readonly<Record<string, string>> = {
 
 export const eventsCommand: Command = {
   usage: "events [options]",
+  writes: false,
   help: "Lists the recent events that one server has seen, oldest first. Key writes are listed only with -key or -kind.\n\n    $ kvorum events -service=web\n    $ kvorum events -follow -kind=task,member -format=json",
   api: CLIENT_FLAGS,
   flags: [

@@ -28,6 +28,11 @@ export interface FlagSpec {
   readonly full?: boolean;
   /** Whether each value must have the form `name=value`. */
   readonly isPair?: boolean;
+  /**
+   * Whether a command that writes accepts an empty value. An unset shell variable leaves one, so
+   * set this only if the result can neither widen access nor delete data.
+   */
+  readonly mayBeEmpty?: true;
 }
 
 export type FlagValue = string | number | bigint | boolean | readonly string[];

@@ -112,10 +112,20 @@ export async function readBytesArgument(argument: string, terminal: Terminal): P
 
 /**
  * Returns the text of an argument, which is `@FILE`, `-` for standard input, or a literal value.
+ * Rejects blank text, which a failed download or generator leaves. A literal empty string passes,
+ * because the command's definition decides about it.
  */
 export async function readTextArgument(argument: string, terminal: Terminal): Promise<string> {
-  if (argument === "-") return readStdinText(terminal);
-  return argument.startsWith("@") ? readTextFile(argument.slice(1)) : argument;
+  if (argument === "") return "";
+  if (argument === "-") return requireText(await readStdinText(terminal), "standard input");
+  if (!argument.startsWith("@")) return requireText(argument, "the value");
+  const path = argument.slice(1);
+  return requireText(await readTextFile(path), path);
+}
+
+function requireText(text: string, source: string): string {
+  if (text.trim() === "") throw new FileError(`${source} is empty`);
+  return text;
 }
 
 /** Like `readTextArgument`, but trims surrounding whitespace. */

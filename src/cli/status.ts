@@ -32,6 +32,7 @@ const NO_SERVER_ADVICE =
 
 export const statusCommand: Command = {
   usage: "status [options]",
+  writes: false,
   help: "Shows the cluster's problems with their reasons, its rollouts, and its quorum. Also shows what is unusual about a server, and the warnings that agents keep logging. Works without a leader.\n\nExits with 0 if all is well, 1 for a warning, 2 for a critical problem, and 3 if the agent cannot be reached, evidence is missing, or the token may not see everything.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS.filter(({ name }) => name === "datacenter")],
   flags: [JSON_FORMAT_FLAG, { name: "json", kind: "bool", help: "The same as -format=json." }],

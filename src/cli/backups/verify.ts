@@ -43,6 +43,7 @@ interface AgentBackupSettings {
 
 export const backupVerifyCommand: Command = {
   usage: "backup verify [options] [LOCATION...]",
+  writes: false,
   help: "Rebuilds the store from its backup in memory, and compares its hash with the servers' at the same index.\nLOCATION is a directory or s3://BUCKET/PREFIX, and defaults to the agent's backup.directory.\nWithout backup.continuous, it only loads the newest snapshot.\nExits with 1 if the store cannot be rebuilt, and with 2 if the hashes differ or a snapshot is damaged.",
   api: CLIENT_FLAGS,
   flags: [KEY_FILE_FLAG],

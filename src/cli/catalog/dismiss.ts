@@ -5,6 +5,7 @@ import { escapeToSingleLine } from "../escape.ts";
 
 export const servicesDismissCommand: Command = {
   usage: "services dismiss [options] NAME...",
+  writes: true,
   argumentMessages: { missing: "Specify the name of a service." },
   help: 'Ends the problem "No instance left" of services that are no longer needed.\n\n    $ kvorum services dismiss payments',
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],

@@ -7,6 +7,7 @@ import { failCommand, withApiClient } from "../command-helpers.ts";
 
 export const catalogRegisterCommand: Command = {
   usage: "catalog register [options]",
+  writes: true,
   help: "Registers a service on a machine that has no agent. The agents with enable_external_checks check it, and it is critical until its check has passed.\n\n    $ kvorum catalog register -name=db -address=10.0.0.5 -port=5432",
   api: CLIENT_FLAGS,
   flags: [
@@ -39,6 +40,7 @@ export const catalogRegisterCommand: Command = {
 
 export const catalogDeregisterCommand: Command = {
   usage: "catalog deregister [options]",
+  writes: true,
   help: "Removes a service from the catalog, or a node with all its services.\n\n    $ kvorum catalog deregister -node=external-10-0-0-5 -id=db",
   api: CLIENT_FLAGS,
   flags: [

@@ -25,6 +25,7 @@ type NodeDetails = ServiceHealth["Node"] & {
 
 export const servicesListCommand: Command = {
   usage: "services ls [options] [NAME]",
+  writes: false,
   help: "Lists the instances of one service or of all services, with their addresses and health.\n\n    $ kvorum services ls\n    $ kvorum services ls web\n    $ kvorum services ls -node=app-1",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [

@@ -4,6 +4,7 @@ import { runWithClient, withApiClient } from "../command-helpers.ts";
 
 export const leaveCommand: Command = {
   usage: "leave [options]",
+  writes: true,
   argumentMessages: {
     formatTooMany: (args) => `Error found unexpected args: [${args.join(" ")}]`,
     advice: 'To remove another member, use "kvorum force-leave".',
@@ -21,6 +22,7 @@ export const leaveCommand: Command = {
 
 export const reloadCommand: Command = {
   usage: "reload [options]",
+  writes: true,
   help: "Reloads an agent's configuration. This is equivalent to sending it SIGHUP.",
   api: CLIENT_FLAGS,
   run: runWithClient("Error reloading", async (client, _flags, terminal) => {

@@ -59,6 +59,8 @@ const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...KVORUM_AGENT_F
 
 export const agentCommand: Command = {
   usage: "agent [options]",
+  // Its options are settings, which override each other as those in files do.
+  writes: false,
   argumentMessages: {
     formatTooMany: (args) => `==> Unexpected extra arguments: [${args.join(" ")}]`,
   },

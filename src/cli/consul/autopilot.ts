@@ -56,6 +56,7 @@ const SETTINGS: readonly (FlagSpec & { readonly member: string })[] = [
     member: "RedundancyZoneTag",
     name: "redundancy-zone-tag",
     kind: "string",
+    mayBeEmpty: true,
     value: "value",
     help: "Consul Enterprise setting. It is stored but has no effect.",
   },
@@ -70,6 +71,7 @@ const SETTINGS: readonly (FlagSpec & { readonly member: string })[] = [
     member: "UpgradeVersionTag",
     name: "upgrade-version-tag",
     kind: "string",
+    mayBeEmpty: true,
     value: "value",
     help: "Consul Enterprise setting. It is stored but has no effect.",
   },
@@ -77,6 +79,7 @@ const SETTINGS: readonly (FlagSpec & { readonly member: string })[] = [
 
 export const autopilotGetConfigCommand: Command = {
   usage: "operator autopilot get-config [options]",
+  writes: false,
   help: "Shows autopilot's settings.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [JSON_FORMAT_FLAG],
@@ -92,6 +95,7 @@ export const autopilotGetConfigCommand: Command = {
 
 export const autopilotSetConfigCommand: Command = {
   usage: "operator autopilot set-config [options]",
+  writes: true,
   help: "Updates the specified autopilot settings.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: SETTINGS.map((flag) => ({ ...flag, full: true })),

@@ -6,6 +6,7 @@ import { JSON_FORMAT_FLAG } from "../json-format.ts";
 
 export const catalogDatacentersCommand: Command = {
   usage: "catalog datacenters [options]",
+  writes: false,
   help: "Lists the known datacenters, nearest first.\n\n    $ kvorum catalog datacenters",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [JSON_FORMAT_FLAG],

@@ -14,6 +14,7 @@ import { formatColumns } from "../table.ts";
 
 export const catalogNodesCommand: Command = {
   usage: "catalog nodes [options]",
+  writes: false,
   help: `Lists the nodes of a datacenter.
 
     $ kvorum catalog nodes

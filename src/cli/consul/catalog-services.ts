@@ -11,6 +11,7 @@ const GAP = 6;
 
 export const catalogServicesCommand: Command = {
   usage: "catalog services [options]",
+  writes: false,
   help: "Lists the names of the services in a datacenter.\n\n    $ kvorum catalog services\n    $ kvorum catalog services -tags\n    $ kvorum catalog services -node=db-1",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [

@@ -30,6 +30,7 @@ const MISSING_SELECTOR = "Must specify the -kind and -name parameters";
 
 export const configEntryWriteCommand: Command = {
   usage: "config write [options] FILE",
+  writes: true,
   help: `Stores a config entry from an HCL or JSON file, or - for standard input. ${NO_EFFECT}`,
   api: API_FLAGS,
   flags: [...CAS_FLAGS, NAMESPACE_FLAG],
@@ -60,6 +61,7 @@ export const configEntryWriteCommand: Command = {
 
 export const configEntryReadCommand: Command = {
   usage: "config read -kind KIND -name NAME [options]",
+  writes: false,
   help: "Prints a config entry as JSON.",
   api: API_FLAGS,
   flags: [KIND, NAME, NAMESPACE_FLAG, { ...JSON_FORMAT_FLAG, help: "The output is always json." }],
@@ -78,6 +80,7 @@ export const configEntryReadCommand: Command = {
 
 export const configEntryListCommand: Command = {
   usage: "config list -kind KIND [options]",
+  writes: false,
   help: 'Lists the config entries of a kind. To list the configs of services, use "kvorum config ls".',
   api: API_FLAGS,
   flags: [KIND, NAMESPACE_FLAG, JSON_FORMAT_FLAG],
@@ -100,6 +103,7 @@ export const configEntryListCommand: Command = {
 
 export const configEntryDeleteCommand: Command = {
   usage: "config delete -kind KIND -name NAME [options]",
+  writes: true,
   help: "Deletes a config entry.",
   api: API_FLAGS,
   flags: [KIND, NAME, ...CAS_FLAGS, NAMESPACE_FLAG],

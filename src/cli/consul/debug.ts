@@ -27,6 +27,7 @@ const FORMAT = 1;
 
 export const debugCommand: Command = {
   usage: "debug [options]",
+  writes: false,
   argumentMessages: { formatTooMany: () => "==> debug: Too many arguments provided, expected 0" },
   help: "Captures an agent's configuration, host information, members, metrics and logs over a period of time, and saves them in an\narchive for troubleshooting. If interrupted, it saves the data captured so far.\n\n    $ kvorum debug\n    $ kvorum debug -duration=1m -interval=20s -capture=metrics -capture=logs\n\nThe archive may contain confidential data. Review it before sharing it.",
   api: CLIENT_FLAGS,

@@ -6,6 +6,8 @@ import { EVENT_FILTER_FLAGS, validateEventFilters } from "../event-filters.ts";
 
 export const eventCommand: Command = {
   usage: "event [options] [payload]",
+  writes: true,
+  mayBeEmpty: "[payload]",
   argumentMessages: { formatTooMany: () => "Too many command line arguments.", showsHelp: true },
   help: "Fires a custom event to the agents of a datacenter. An event has a name and an optional payload. It is sent by gossip,\nso delivery is not guaranteed.",
   api: CLIENT_FLAGS,

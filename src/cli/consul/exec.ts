@@ -58,6 +58,7 @@ const FLAGS: readonly FlagSpec[] = [
 
 export const execCommand: Command = {
   usage: "exec [options] [-|command...]",
+  writes: true,
   help: `Runs a command on all nodes whose agents allow it (disable_remote_exec = false) and prints the output. The job and the output travel
 through the key-value store. With -, the command is a script read from standard input.
 

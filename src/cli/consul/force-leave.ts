@@ -6,6 +6,7 @@ const WRONG_ARGUMENT_COUNT = "A single node name must be specified to force leav
 
 export const forceLeaveCommand: Command = {
   usage: "force-leave [options] name",
+  writes: true,
   argumentMessages: {
     missing: WRONG_ARGUMENT_COUNT,
     formatTooMany: () => WRONG_ARGUMENT_COUNT,

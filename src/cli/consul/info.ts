@@ -6,6 +6,7 @@ import { JSON_FORMAT_FLAG } from "../json-format.ts";
 
 export const infoCommand: Command = {
   usage: "info [options]",
+  writes: false,
   help: "Shows statistics for a running agent.",
   api: CLIENT_FLAGS,
   flags: [JSON_FORMAT_FLAG],

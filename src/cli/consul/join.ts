@@ -4,6 +4,7 @@ import { failCommand, reportCommandError, withApiClient } from "../command-helpe
 
 export const joinCommand: Command = {
   usage: "join [options] address ...",
+  writes: true,
   argumentMessages: { missing: "At least one address to join must be specified.", showsHelp: true },
   help: "Joins a running agent to the cluster of an existing member. Succeeds if at least one address is reachable.",
   api: CLIENT_FLAGS,

@@ -49,6 +49,7 @@ const ACTIONS: readonly Action[] = [
 
 export const keyringCommand: Command = {
   usage: "keyring [options]",
+  writes: true,
   help: "Lists and changes the gossip encryption keys on all members of the LAN and WAN pools. To rotate the key of a running cluster,\ninstall the new key, make it primary with -use, and then remove the old key. A key may be @FILE, or - for standard input.\n\nExits with 1 if any member fails to respond or rejects the request.",
   api: CLIENT_FLAGS,
   flags: [

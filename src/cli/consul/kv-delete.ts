@@ -14,6 +14,7 @@ import { ALL_KEYS_FLAG } from "../keys/whole-store.ts";
 
 export const kvDeleteCommand: Command = {
   usage: "kv delete [options] KEY_OR_PREFIX",
+  writes: true,
   argumentMessages: { missing: "Error! Missing KEY argument" },
   help: "Deletes a key. Succeeds even if the key does not exist. With -recurse, deletes all keys with the prefix, or with -all / every key:\n\n    $ kvorum kv delete config/limit\n    $ kvorum kv delete -recurse config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],

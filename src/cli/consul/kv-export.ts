@@ -7,6 +7,7 @@ import { checkExport } from "../hidden-by-acls.ts";
 
 export const kvExportCommand: Command = {
   usage: "kv export [options] [KEY_OR_PREFIX]",
+  writes: false,
   help: "Prints all keys with the prefix as JSON, in the format that kv import accepts:\n\n    $ kvorum kv export config/ > config.json\n\nWith -format or -output-dir, exports only the values, in a form that kv apply accepts:\n\n    $ kvorum kv export -format=yaml config/ > config.yaml",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [

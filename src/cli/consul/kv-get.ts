@@ -10,6 +10,7 @@ import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 
 export const kvGetCommand: Command = {
   usage: "kv get [options] [KEY_OR_PREFIX]",
+  writes: false,
   help: `Prints the value of a key, byte for byte. It is an error if the key does not exist.
 
     $ kvorum kv get config/limit

@@ -23,6 +23,7 @@ const EXPECTED_FORM =
 
 export const kvImportCommand: Command = {
   usage: "kv import [options] DATA",
+  writes: true,
   argumentMessages: { prefix: "Error! ", hidesStray: shouldHideValues },
   help: "Imports keys from the output of kv export. DATA is a JSON string, @FILE, or - for standard input:\n\n    $ kvorum kv import @config.json\n\nThe whole input is validated first, and then written in order, in transactions of up to 64 keys. After a failure, the command reports which keys were written. Keys that are locked, or that change during the import, stay as they are, and the exit code is then 2.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],

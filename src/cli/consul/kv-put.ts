@@ -27,6 +27,8 @@ const HISTORY_TIMEOUT_MS = 2_000;
 
 export const kvPutCommand: Command = {
   usage: "kv put [options] KEY [DATA]",
+  writes: true,
+  mayBeEmpty: "[DATA]",
   argumentMessages: { prefix: "Error! " },
   help: "Writes a key. DATA is a literal value, @FILE to read a file, or - for standard input. If it is omitted, the value is empty.\n\n    $ kvorum kv put config/limit 10\n    $ kvorum kv put config/logo @logo.png\n    $ date | kvorum kv put config/changed -\n\nWith -cas, the key is written only if its ModifyIndex matches -modify-index:\n\n    $ kvorum kv put -cas -modify-index=844 config/limit 11",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],

@@ -52,6 +52,7 @@ const FLAGS: readonly FlagSpec[] = [
 
 export const lockCommand: Command = {
   usage: "lock [options] prefix child...",
+  writes: true,
   argumentMessages: { missing: "Key prefix and child command must be specified" },
   help: `Runs a command while holding a lock under the prefix, or one of -n slots of a semaphore. If the lock is lost, the command
 gets SIGTERM, and SIGKILL if it still runs five seconds later. Waiting for the lock fails if the agent or the servers

@@ -20,6 +20,7 @@ const SERVICE_MAINTENANCE = "_service_maintenance:";
 
 export const maintCommand: Command = {
   usage: "maint [options]",
+  writes: true,
   argumentMessages: { advice: "Maintenance applies to the whole node unless you use -service=ID." },
   help: "Puts a node or one of its services into maintenance mode by registering a critical check, which excludes it from DNS and\nhealth queries. The servers keep the mode until it is disabled, also if the node leaves or is rebuilt. Without flags, lists the node and services\nthat are in maintenance mode on this agent, and the modes that it remembers for absent instances.\n\nWith -node, it works from any agent, also for an external service or while that node's agent is down:\n\n    $ kvorum maint -enable -node=node-4 -service=web-1 -reason=upgrade\n    $ kvorum maint -all",
   api: CLIENT_FLAGS,
@@ -32,6 +33,7 @@ export const maintCommand: Command = {
     {
       name: "reason",
       kind: "string",
+      mayBeEmpty: true,
       help: "Reason for the maintenance, shown in the check's notes.",
     },
     {

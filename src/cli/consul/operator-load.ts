@@ -15,6 +15,7 @@ const HEADINGS: Readonly<Record<LoadGroup, string>> = {
 
 export const loadCommand: Command = {
   usage: "operator load [options]",
+  writes: false,
   help: "Lists the tokens, agents, key prefixes and services with the most calls to the servers in the last minute, and those with the most open watches. Tokens are shown by accessor ID.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS.filter(({ name }) => name === "datacenter")],
   flags: [JSON_FORMAT_FLAG],

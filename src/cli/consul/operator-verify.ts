@@ -8,6 +8,7 @@ import { formatColumns } from "../table.ts";
 
 export const operatorVerifyCommand: Command = {
   usage: "operator verify [options]",
+  writes: true,
   help: "Compares the servers' data at one index, and has each server reread and repair its files.\nExits with 2 if a server differs, stays damaged or does not answer.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [JSON_FORMAT_FLAG],

@@ -5,6 +5,7 @@ import { failCommand, runWithClient, withApiClient } from "../command-helpers.ts
 
 export const removePeerCommand: Command = {
   usage: "operator raft remove-peer [options]",
+  writes: true,
   help: 'Removes a server from the Raft configuration by address or ID. Use it for permanently lost servers. To remove a running\nserver, run "kvorum leave" on it.',
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
@@ -40,6 +41,7 @@ export const removePeerCommand: Command = {
 
 export const addPeerCommand: Command = {
   usage: "operator raft add-peer [options] [IP:PORT]",
+  writes: true,
   argumentFlag: "address",
   help: "Adds a server by its address and server port (8300). It becomes a voter once it has caught up and remained stable.\nIts Raft log must be empty or belong to this cluster.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -62,6 +64,7 @@ export const addPeerCommand: Command = {
 
 export const transferLeaderCommand: Command = {
   usage: "operator raft transfer-leader [options]",
+  writes: true,
   help: "Transfers leadership to another server. No write is lost.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [

@@ -17,6 +17,7 @@ import { RESTORE_ACLS_FLAG } from "./snapshot-file.ts";
 
 export const raftRecoverCommand: Command = {
   usage: "operator raft recover [options] [DATA_DIR]",
+  writes: true,
   argumentFlag: "data-dir",
   help: "Recovers a cluster that has permanently lost its quorum by turning one stopped server into a single-server cluster. Writes\nthat were not replicated to this server are lost. Without -yes, it only prints the plan. Prefer `kvorum recover`, which also\nexamines the other servers and the backup.",
   flags: [

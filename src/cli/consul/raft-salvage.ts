@@ -14,6 +14,7 @@ import { chooseFileKey, PLAIN_FLAG } from "./snapshot-file.ts";
 
 export const raftSalvageCommand: Command = {
   usage: "operator raft salvage -out=FILE [options] DATA_DIR...",
+  writes: true,
   help: "Combines what is intact in the data directories of stopped servers into a snapshot, and changes none of them.\nThe snapshot is encrypted with the first key of -data-key-file, if there is one.\nExits with 0 if it has every acknowledged write, and with 2 if something is missing or uncertain.",
   flags: [
     {

@@ -16,6 +16,7 @@ const WRONG_ARGUMENT_COUNT = "One or two node names must be specified";
 
 export const rttCommand: Command = {
   usage: "rtt [options] node1 [node2]",
+  writes: false,
   argumentMessages: {
     missing: WRONG_ARGUMENT_COUNT,
     formatTooMany: () => WRONG_ARGUMENT_COUNT,

@@ -6,6 +6,7 @@ import { getDefinitionField, loadServiceDefinitions } from "../definition-files.
 
 export const servicesDeregisterCommand: Command = {
   usage: "services deregister [options] [FILE...]",
+  writes: true,
   help: "Deregisters the services defined in configuration files, or a single service by ID.\n\n    $ kvorum services deregister web.json db.json\n    $ kvorum services deregister -id=web\n\nRun it against the agent that the service was registered with.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [

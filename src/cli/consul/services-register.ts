@@ -9,6 +9,7 @@ import type { FlagSet } from "../flags.ts";
 
 export const servicesRegisterCommand: Command = {
   usage: "services register [options] [FILE...]",
+  writes: true,
   help: `Registers services with an agent: those defined in configuration files (HCL or JSON; - is standard input), or one described by flags. They stay registered
 until "kvorum services deregister".
 

@@ -10,6 +10,7 @@ import { chooseFileKey, KEY_FILE_FLAG, PLAIN_FLAG } from "./snapshot-file.ts";
 
 export const snapshotBuildCommand: Command = {
   usage: "snapshot build -out=FILE [options] BACKUP_DIR...",
+  writes: true,
   help: "Builds a snapshot from a continuous backup, encrypted with the first key of -key-file if there is one.\nIf each server has its own backup directory, name them all.\nFails if writes before the requested point are missing.",
   flags: [
     {

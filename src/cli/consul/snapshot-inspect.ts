@@ -18,6 +18,7 @@ const DEFAULT_KEY_DEPTH = 2;
 
 export const snapshotInspectCommand: Command = {
   usage: "snapshot inspect [options] FILE",
+  writes: false,
   help: "Verifies a snapshot of Kvorum or Consul and prints its metadata. For a Consul snapshot, it also counts the records, lists those that a restore would skip, and prints the quota and memory that servers need.",
   flags: [
     { name: "format", kind: "string", help: "Output format: pretty (the default) or json." },
@@ -47,6 +48,7 @@ export const snapshotInspectCommand: Command = {
 
 export const snapshotDecodeCommand: Command = {
   usage: "snapshot decode [options] FILE",
+  writes: false,
   help: "Prints each record of a snapshot as one line of JSON. The output includes ACL tokens and other secrets.",
   flags: [KEY_FILE_FLAG],
   run: (flags, terminal) =>

@@ -34,6 +34,7 @@ const FILE_NAME_PARTS = ["version", "dc", "node", "status"];
 
 export const snapshotSaveCommand: Command = {
   usage: "snapshot save [options] FILE",
+  writes: false,
   help: "Saves a point-in-time snapshot of the store. The snapshot is verified before it is moved to FILE.\nThe snapshot of an encrypted store is encrypted with the same key.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
@@ -137,6 +138,7 @@ async function save(
 
 export const snapshotRestoreCommand: Command = {
   usage: "snapshot restore [options] FILE",
+  writes: true,
   help: "Replaces the store with a snapshot of Kvorum or Consul. All writes made after the snapshot are lost. The cluster keeps its nodes, CA, join tokens and unlock key,\nand its ACLs if they descend from the snapshot's. The leader first saves the replaced state in its data directory.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [KEY_FILE_FLAG, RESTORE_ACLS_FLAG],

@@ -24,6 +24,7 @@ const CERTIFICATE_DAYS = 365;
 
 export const caCreateCommand: Command = {
   usage: "tls ca create [options]",
+  writes: true,
   help: "Creates a CA for a cluster's agents. Writes the certificate that every agent trusts to DOMAIN-agent-ca.pem, and the signing key, which must be kept secret, to DOMAIN-agent-ca-key.pem.",
   flags: [
     {
@@ -79,6 +80,7 @@ const KEY_USAGES: Readonly<Record<"server" | "client" | "cli", readonly Certific
 
 export const certCreateCommand: Command = {
   usage: "tls cert create [options]",
+  writes: true,
   help: "Creates a certificate and key for a server, a client agent or the CLI in the current directory.",
   flags: [
     {

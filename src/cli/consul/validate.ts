@@ -12,6 +12,7 @@ import { reportOfflineError } from "./offline.ts";
 
 export const validateCommand: Command = {
   usage: "validate [options] FILE_OR_DIRECTORY...",
+  writes: false,
   argumentMessages: { missing: "Must specify at least one config file or directory" },
   help: "Validates configuration files without starting an agent. Pass all files together, because a single file is rarely\na complete configuration. Fails if the agent would not start, and lists the upgrade steps that apply. On the\nagent's machine, it also reads the data directory and the files that the settings name.",
   flags: [

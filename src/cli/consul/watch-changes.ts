@@ -23,12 +23,14 @@ const PREVIOUS_FLAG: FlagSpec = {
 
 export const kvWatchCommand: Command = {
   usage: "kv watch [options] [PREFIX]",
+  writes: false,
   help: "Prints the keys under a prefix, and then each change with its index, until it is interrupted. It resumes after an outage.\n\n    $ kvorum kv watch config/",
   ...createWatchCommand("kv", describeKey),
 };
 
 export const catalogWatchCommand: Command = {
   usage: "catalog watch [options] SERVICE",
+  writes: false,
   help: "Prints a service's instances with their health, and then each change with its index, until it is interrupted. It resumes after an outage.\n\n    $ kvorum catalog watch web",
   ...createWatchCommand("service", describeInstance),
 };
@@ -36,7 +38,7 @@ export const catalogWatchCommand: Command = {
 function createWatchCommand(
   kind: "kv" | "service",
   describeRow: (row: JsonValue) => string,
-): Omit<Command, "usage" | "help"> {
+): Omit<Command, "usage" | "writes" | "help"> {
   const describeChange = (change: JsonValue): string => {
     const { Op, Entry, Key, Prefix, Node, ServiceID, Previous, Cause } = asJsonObject(change);
     if (Previous !== undefined)

@@ -76,6 +76,7 @@ const FLAGS: readonly FlagSpec[] = [
 
 export const watchCommand: Command = {
   usage: "watch [options] [child...]",
+  writes: false,
   help: `Watches a key, the keys under a prefix, services, nodes, the instances of a service, checks, events or problems. The command runs at the start and
 after each change. It reads the new state as JSON from standard input, and the index from CONSUL_INDEX. Without a command, prints the
 current state once.

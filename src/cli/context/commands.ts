@@ -19,6 +19,7 @@ const CONTEXT_NAME = /^[a-zA-Z0-9][\w.-]*$/;
 
 export const contextSetCommand: DockerCommand = {
   usage: "context set [OPTIONS] NAME",
+  writes: true,
   help: `Create or replace a context from the connection options
 
 It saves the path of a token file, so later commands use that file's current token.
@@ -42,6 +43,7 @@ Without --http-addr, it also saves the address, token and TLS files that the env
 
 export const contextUseCommand: DockerCommand = {
   usage: "context use CONTEXT",
+  writes: true,
   help: `Choose the context of later commands, or "${DEFAULT_CONTEXT}" for none`,
   flags: [],
   ignoresContext: true,
@@ -63,6 +65,7 @@ export const contextUseCommand: DockerCommand = {
 
 export const contextListCommand: DockerCommand = {
   usage: "context ls [OPTIONS]",
+  writes: false,
   help: "List contexts, without their tokens",
   flags: [JSON_FORMAT_FLAG],
   ignoresContext: true,
@@ -87,6 +90,7 @@ export const contextListCommand: DockerCommand = {
 
 export const contextRemoveCommand: DockerCommand = {
   usage: "context rm CONTEXT [CONTEXT...]",
+  writes: true,
   help: "Remove contexts",
   flags: [],
   ignoresContext: true,

@@ -1,7 +1,12 @@
 import { Client, getEnvVariable } from "../../api/client/index.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import { CLIENT_FLAGS, createClientFromFlags } from "../api-flags.ts";
-import { type CommandSyntax, describeMisplacedArguments, parseUsage } from "../arguments.ts";
+import {
+  type CommandDeclaration,
+  type CommandSyntax,
+  describeMisplacedArguments,
+  parseUsage,
+} from "../arguments.ts";
 import type { Terminal } from "../command.ts";
 import { failCommand } from "../command-helpers.ts";
 import { DEFAULT_CONTEXT } from "../context/store.ts";
@@ -22,9 +27,7 @@ export interface DockerCommandContext {
 }
 
 /** A command whose flags, messages and exit codes follow the Docker CLI. */
-export interface DockerCommand {
-  /** The text that follows `Usage: kvorum`. It declares the arguments: see `parseUsage`. */
-  readonly usage: string;
+export interface DockerCommand extends CommandDeclaration {
   readonly help: string;
   readonly flags: readonly DockerFlag[];
   /** Whether to print control characters in the output without escaping them. */
@@ -72,7 +75,7 @@ export async function runDockerCommand(
       for (const sentence of misplaced) terminal.error(`\n${sentence}`);
       return 1;
     }
-    const ignored = misplaced[0] ?? describeIgnoredInput(syntax, parsed, "--");
+    const ignored = misplaced[0] ?? describeIgnoredInput(command, specs, parsed, "--");
     if (ignored !== undefined) throw new FlagError(ignored);
     const flags = new FlagSet(parsed);
     const socket = flags.string("engine-api", getEnvVariable(terminal.env, "ENGINE_API") ?? "");

@@ -21,6 +21,7 @@ const NS_PER_MS = 1_000_000;
 
 export const envCommand: Command = {
   usage: "env [options] COMMAND...",
+  writes: false,
   argumentMessages: { missing: "Missing the program to run. Name it after --" },
   help: "Runs a program with settings in its environment, without a shell: db.host becomes DB_HOST. Restarts it when a variable changes, forwards signals to it, and exits with its status. The program keeps running while the settings are unreadable or invalid:\n\n    $ kvorum env -from=shop/settings -from=optional:shop/override -- python3 app.py",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],

@@ -18,6 +18,7 @@ const DEFAULT_LIMIT = 50;
 
 export const kvHistoryCommand: Command = {
   usage: "kv history [options] KEY_OR_PREFIX",
+  writes: false,
   help: "Lists the changes of a key, newest first, with their time and the accessor ID of the writer's token. Further columns have the writer's name, the message and a task's service, if there are any. For a JSON document, a row shows the first path that changed. The last row shows where the history starts. A name that ends in / is a prefix:\n\n    $ kvorum kv history config/limit\n    $ kvorum kv history config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
@@ -64,6 +65,7 @@ async function tryListRules(history: HistoryClient): Promise<readonly RetentionR
 
 export const kvRetainCommand: Command = {
   usage: "kv retain [options] [PREFIX]",
+  writes: true,
   help: "Turns on durable history for a prefix, or changes the limits that you give. Without PREFIX, lists the prefixes that have it:\n\n    $ kvorum kv retain -max-age=30d config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
@@ -119,6 +121,7 @@ function printRules(flags: FlagSet, terminal: Terminal): Promise<number> {
 
 export const kvPurgeHistoryCommand: Command = {
   usage: "kv purge-history [options] KEY_OR_PREFIX",
+  writes: true,
   help: "Deletes the earlier versions of a key. A name that ends in / is a prefix. Current values stay, so overwrite or delete a leaked secret first.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [

@@ -13,6 +13,7 @@ import { SavedPlan } from "./saved-plan.ts";
 
 export const kvRestoreCommand: Command = {
   usage: "kv restore [options] KEY_OR_PREFIX",
+  writes: true,
   help: "Returns a key, or a prefix that ends in /, to an earlier state. Shows the difference and asks first. If it is interrupted, run it again. Keys that belong to sessions or semaphores, whose history was purged, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv restore -at=10m config/\n    $ kvorum kv restore -snapshot=backup.snap config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [

@@ -37,6 +37,7 @@ interface Source {
 
 export const kvApplyCommand: Command = {
   usage: "kv apply [options] PREFIX SOURCE",
+  writes: true,
   argumentMessages: { hidesStray: shouldHideValues },
   help: "Writes the keys under a prefix from SOURCE, which is a YAML or JSON file, a folder with one file for each key, or - for standard input. Shows the difference and asks first. Existing keys keep their flags, and become permanent. If a key is locked, or changes after the difference was shown, writes nothing, and exits with 2. With -atomic=false, or if the apply needs several transactions, writes the other keys:\n\n    $ kvorum kv apply config/ config.yaml\n    $ kvorum kv apply -check -prune config/ config.yaml\n\nWith -document, PREFIX is one key, which gets the whole file as JSON:\n\n    $ kvorum kv apply -document shop/settings shop.yaml",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -57,6 +58,7 @@ export const kvApplyCommand: Command = {
     {
       name: "empty-mapping",
       kind: "string",
+      mayBeEmpty: true,
       help: "The value to store for {}, such as true for Traefik. By default, {} is an error.",
     },
     {

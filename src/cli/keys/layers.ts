@@ -17,6 +17,7 @@ import { LAYER_LISTS_FLAG, parseListStyle } from "./tree.ts";
 
 export const kvLayersCommand: Command = {
   usage: "kv layers [options] LAYER...",
+  writes: false,
   help: "Merges documents, or folders that end in /, and shows each value with its layer. Later layers win. With optional: before its name, a layer may be missing:\n\n    $ kvorum kv layers shop/settings shop/production optional:shop/override",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [JSON_FORMAT_FLAG, LAYER_LISTS_FLAG],

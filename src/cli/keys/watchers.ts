@@ -8,6 +8,7 @@ import { formatColumns } from "../table.ts";
 
 export const kvWatchersCommand: Command = {
   usage: "kv watchers [options] [PREFIX]",
+  writes: false,
   help: "Lists the agent's change streams that cover any key under PREFIX, and the index up to which each was sent the changes. Blocking queries are not listed.",
   api: CLIENT_FLAGS,
   flags: [JSON_FORMAT_FLAG],

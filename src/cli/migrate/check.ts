@@ -36,6 +36,7 @@ interface Findings {
 
 export const migrateCheckCommand: Command = {
   usage: "migrate check [options]",
+  writes: false,
   help: "Rehearses a cutover: copies a running Consul datacenter into a temporary server in this process, and compares both.\nReports what would not move, the memory that servers need and the expected pause.\nIt changes nothing, and needs a management token. The exit status is 2 if it finds a problem.",
   api: CLIENT_FLAGS,
   flags: [

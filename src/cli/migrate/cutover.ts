@@ -13,6 +13,7 @@ import { CUTOVER_LIMIT_FLAGS } from "./flags.ts";
 
 export const migrateStatusCommand: Command = {
   usage: "migrate status [options]",
+  writes: false,
   help: "Shows which store is active, and what prevents a cutover. Ask a migrating Kvorum agent.",
   api: CLIENT_FLAGS,
   flags: [JSON_FORMAT_FLAG],
@@ -32,6 +33,7 @@ export const migrateStatusCommand: Command = {
 
 export const migrateCutoverCommand: Command = {
   usage: "migrate cutover -to=kvorum|consul [options]",
+  writes: true,
   help: "Holds requests on all agents, replaces the content of the standby store with a verified copy of the active one, and releases the requests to it. If anything fails before that, the active store stays active. Needs a management token that both stores know.",
   api: CLIENT_FLAGS,
   flags: [

@@ -12,6 +12,7 @@ const STILL_ACTIVE_MESSAGE =
 
 export const migrateExportCommand: Command = {
   usage: "migrate export -data-dir=PATH -consul-data-dir=PATH [options]",
+  writes: true,
   help: "Replaces the services, checks, maintenance flags, tokens and gossip keys in Consul's data directory with those of this host's\nagent. Run it after Kvorum has stopped and before Consul starts.",
   flags: [
     { name: "consul-data-dir", kind: "string", help: "Consul's data directory." },

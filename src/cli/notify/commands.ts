@@ -21,6 +21,7 @@ const SEVERITIES = ["warning", "critical"] as const;
 
 export const notifySetCommand: DockerCommand = {
   usage: "notify set [OPTIONS] NAME",
+  writes: true,
   help: `Create or replace a receiver
 
 The URL and the secret are never shown again. Give either as @FILE, or as - for standard input, to
@@ -82,6 +83,7 @@ keep it out of the shell's history.
 
 export const notifyListCommand: DockerCommand = {
   usage: "notify ls [OPTIONS]",
+  writes: false,
   help: "List receivers, without their secrets",
   flags: [JSON_FORMAT_FLAG],
   async execute({ api, flags, terminal }) {
@@ -106,6 +108,7 @@ export const notifyListCommand: DockerCommand = {
 
 export const notifyRemoveCommand: DockerCommand = {
   usage: "notify rm NAME [NAME...]",
+  writes: true,
   help: "Remove receivers",
   flags: [],
   async execute({ args, api, terminal }) {
@@ -119,6 +122,7 @@ export const notifyRemoveCommand: DockerCommand = {
 
 export const notifyTestCommand: DockerCommand = {
   usage: "notify test NAME",
+  writes: true,
   help: `Send a test message from the leader, and print the receiver's response
 
 Exits with 1 unless the receiver has accepted the message.`,
@@ -134,13 +138,14 @@ Exits with 1 unless the receiver has accepted the message.`,
 
 export const notifySilenceCommand: DockerCommand = {
   usage: "notify silence [OPTIONS] MATCH",
+  writes: true,
   help: `Hold back notifications for a time
 
 MATCH is the name of a service, Compose project, stack, namespace, node or volume, a problem ID such
 as service/web/failing, leading parts of an ID such as node, or all. A problem that outlasts the
 silence is sent when it ends.`,
   flags: [
-    { name: "comment", kind: "string", help: "The reason, for other operators" },
+    { name: "comment", kind: "string", mayBeEmpty: true, help: "The reason, for other operators" },
     { name: "for", kind: "string", value: "duration", help: "How long it lasts (default 1h)" },
   ],
   async execute({ args: [match = ""], api, flags, terminal }) {
@@ -158,6 +163,7 @@ silence is sent when it ends.`,
 
 export const notifySilencesCommand: DockerCommand = {
   usage: "notify silences [OPTIONS]",
+  writes: false,
   help: "List the active silences",
   flags: [JSON_FORMAT_FLAG],
   async execute({ api, flags, terminal }) {
@@ -171,6 +177,7 @@ export const notifySilencesCommand: DockerCommand = {
 
 export const notifyUnsilenceCommand: DockerCommand = {
   usage: "notify unsilence MATCH",
+  writes: true,
   help: "End a silence",
   flags: [],
   async execute({ args: [match = ""], api, terminal }) {

@@ -45,6 +45,7 @@ const EXIT_CODES: Readonly<Record<Outcome, number>> = {
 
 export const recoverCommand: Command = {
   usage: "recover [options]",
+  writes: true,
   argumentMessages: { advice: "Name a source with -from." },
   help: "Recovers the store. Run it on any server, as root or the owner of the data, and leave the agents running. It examines all\nreachable servers and the backup, and shows a plan. Exits with 2 if the plan needs -yes or another decision.",
   flags: [

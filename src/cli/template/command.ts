@@ -8,6 +8,7 @@ import { TemplateRunner } from "./runner.ts";
 
 export const templateCommand: Command = {
   usage: "template [options]",
+  writes: false,
   help: `Renders files from consul-template's templates, and keeps them current. The files stay as they are
 while a key is missing, a read is denied, the cluster has no leader, or the check fails. SIGHUP reads
 the templates again.

@@ -19,6 +19,7 @@ const TIMEOUT_MS = 120_000;
 
 export const finalizeUpgradeCommand: Command = {
   usage: "operator finalize-upgrade [options]",
+  writes: true,
   help: `Ends the trial of an upgrade. Checks that every server is upgraded, deletes the key ${UPGRADE_HOLD_KEY}, and waits until the cluster uses the new data format. Version ${PREVIOUS_RELEASE.name} cannot read that format.`,
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS.filter(({ name }) => name === "datacenter")],
   flags: [],

@@ -8,10 +8,16 @@ const NAME = "kvorum";
 
 export const kubeconfigCommand: Command = {
   usage: "kubeconfig [options]",
+  writes: true,
   help: "Turns on the Kubernetes API and prints a configuration for kubectl and Helm. Run it on a server:\n\n    $ kvorum kubeconfig > kubeconfig && export KUBECONFIG=$PWD/kubeconfig\n\nThe output contains a secret: your ACL token if ACLs deny by default, and otherwise a token with full access.",
   api: CLIENT_FLAGS,
   flags: [
-    { name: "namespace", kind: "string", help: "The default namespace of the configuration." },
+    {
+      name: "namespace",
+      kind: "string",
+      mayBeEmpty: true,
+      help: "The default namespace of the configuration.",
+    },
     {
       name: "server",
       kind: "string",

@@ -25,6 +25,7 @@ interface Report {
 
 export const topCommand: DockerCommand = {
   usage: "top [OPTIONS] [nodes [NODE] | services [SERVICE] | tasks [SERVICE]]",
+  writes: false,
   help: "Shows the resource usage of nodes, services and tasks\n\n    $ kvorum top               nodes and services\n    $ kvorum top nodes         CPU, memory, disk and network of each node\n    $ kvorum top services      the sum over the tasks of each service\n    $ kvorum top services web  the tasks of a service\n    $ kvorum top nodes node-3  the tasks on a node\n    $ kvorum top tasks         all running tasks\n\nCPU is in cores. A dash means that there is no recent sample.",
   flags: [
     { name: "format", kind: "string", help: "Output format (default table)", value: "table|json" },

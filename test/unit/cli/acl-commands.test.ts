@@ -104,6 +104,7 @@ describe("the commands that update ACLs [slow]", () => {
       "templated-policy": ["TemplatedPolicies", "builtin/dns"],
       var: ["TemplatedPolicies", "name:new", "-templated-policy", "builtin/node"],
       clear: ["NodeIdentities", "node-identities"],
+      "binding-rule clear": ["Selector", "selector"],
       rules: ["Rules", 'operator = "read"'],
       "valid-datacenter": ["Datacenters", "dc2"],
       config: ["Config", JSON.stringify(createJwtConfig("new"))],
@@ -125,7 +126,7 @@ describe("the commands that update ACLs [slow]", () => {
         const isSelector =
           (flag.into ?? flag.name) === "id" || (kind === "auth-method" && flag.name === "name");
         if (isSelector || flag.name === "no-merge") continue;
-        const known = options[flag.name.replace(/^append-/, "")];
+        const known = options[`${kind} ${flag.name}`] ?? options[flag.name.replace(/^append-/, "")];
         assert(known !== undefined || flag.kind === "bool", `no value for ${name} -${flag.name}`);
         const [fields, value, ...others] = known ?? ["", "true"];
         const update = await createSample(kind);
@@ -208,9 +209,7 @@ describe("a policy with a rule that cannot match [slow]", () => {
 describe("an ACL command with an option that would have no effect [slow]", () => {
   const ARGUMENTS: Readonly<Record<string, string>> = {
     "acl apply": " a",
-    "acl can": " read key a",
     "acl set-agent-token": " agent a",
-    "acl translate-rules": " a",
   };
 
   async function assertRefused(line: string, message: RegExp): Promise<void> {
@@ -221,16 +220,16 @@ describe("an ACL command with an option that would have no effect [slow]", () =>
     assert.doesNotMatch(err, /Warning/, line);
   }
 
-  it("refuses it in every command", async () => {
-    for (const [name, { flags = [] }] of await loadAclCommands()) {
+  it("refuses it in every command that writes", async () => {
+    for (const [name, { flags = [], writes }] of await loadAclCommands()) {
+      if (!writes) continue;
       await assertRefused(`${name} a b c -token=x`, /-token must come before/);
       const args = ARGUMENTS[name] ?? "";
       for (const flag of flags.filter(({ kind }) => kind === "string"))
         await assertRefused(`${name} -${flag.name}=a -${flag.name}=b${args}`, /only once/);
       if (flags.some((flag) => flag.name === "format"))
         await assertRefused(`${name} -format=yaml${args}`, /-format must be/);
-      if (!/ (list|read|preview|translate-rules)$/.test(name))
-        await assertRefused(`${name} -stale${args}`, /-stale/);
+      await assertRefused(`${name} -stale${args}`, /-stale/);
     }
   });
 

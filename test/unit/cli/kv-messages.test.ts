@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { isReadOnlyCommand } from "../../../src/cli/ignored-input.ts";
 import type { Client } from "../../../src/index.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { agent, json, useAclAgent } from "../api/consul/acl-agent.ts";
@@ -75,8 +74,8 @@ describe("the message of a write [slow]", () => {
   }
 
   it("reaches the history from every command that writes keys", async () => {
-    for (const [name] of listCommands()) {
-      if (!name.startsWith("kv ") || isReadOnlyCommand(name)) continue;
+    for (const [name, { load }] of listCommands()) {
+      if (!name.startsWith("kv ") || !(await load()).writes) continue;
       for (const [args, input] of COMMANDS[name] ?? assert.fail(`no sample of ${name}`)) {
         const words = args.replace("INDEX", await writeVersions()).split(" ");
         const { code, err } = await run([...name.split(" "), "-message", MESSAGE, ...words], input);

@@ -10,7 +10,6 @@ import { parseUsage } from "../../../src/cli/arguments.ts";
 import type { Command } from "../../../src/cli/command.ts";
 import type { DockerCommand } from "../../../src/cli/docker/command.ts";
 import { FlagSet, type FlagSpec } from "../../../src/cli/flags.ts";
-import { isReadOnlyCommand } from "../../../src/cli/ignored-input.ts";
 import { OPTION_RULES } from "../../../src/cli/option-rules.ts";
 import { type Agent, loadConfig, startAgent } from "../../../src/index.ts";
 import { listenOnFreePort } from "../../support/listening.ts";
@@ -28,15 +27,19 @@ import {
 } from "./write-samples.ts";
 
 const ROOT = "root-secret";
-const WRITERS = new Map([...listCommands()].filter(([name]) => !isReadOnlyCommand(name)));
+const WRITERS = new Map<string, Command | DockerCommand>();
+for (const [name, leaf] of listCommands()) {
+  const command = await leaf.load();
+  if (command.writes) WRITERS.set(name, command);
+}
 
 interface Run extends Outcome {
   readonly requests: readonly string[];
   readonly writes: readonly string[];
 }
 
-async function load(name: string): Promise<Command | DockerCommand> {
-  return (await WRITERS.get(name)?.load()) ?? assert.fail(`${name} is not a command that writes`);
+function getWriter(name: string): Command | DockerCommand {
+  return WRITERS.get(name) ?? assert.fail(`${name} is not a command that writes`);
 }
 
 function listSamples(name: string): readonly { args: readonly string[]; input: string }[] {
@@ -119,8 +122,8 @@ describe("a command that writes [slow]", () => {
   }
 
   /** Returns arguments that the parser accepts. */
-  async function createArguments(name: string): Promise<string[]> {
-    return parseUsage((await load(name)).usage).required.map(() => "word");
+  function createArguments(name: string): string[] {
+    return parseUsage(getWriter(name).usage).required.map(() => "word");
   }
 
   before(async () => {
@@ -160,7 +163,7 @@ describe("a command that writes [slow]", () => {
 
   it("refuses a stray word and a late option", async () => {
     for (const name of WRITERS.keys()) {
-      const command = await load(name);
+      const command = getWriter(name);
       const { maxCount, programIndex } = parseUsage(command.usage);
       const words = (count: number): string[] => Array<string>(count).fill("word");
       if (Number.isFinite(maxCount)) await assertRefused(name, words(maxCount + 1), /Unexpected/);
@@ -173,9 +176,11 @@ describe("a command that writes [slow]", () => {
 
   it("refuses an empty argument, unless it is data", async () => {
     for (const name of WRITERS.keys()) {
-      const { placeholders: declared, programIndex } = parseUsage((await load(name)).usage);
+      const { usage, mayBeEmpty } = getWriter(name);
+      const { placeholders: declared, programIndex } = parseUsage(usage);
+      if (mayBeEmpty !== undefined) assert.match(mayBeEmpty, /^\[?(DATA|payload|TOKEN)\]?$/);
       for (const [position, placeholder] of declared.slice(0, programIndex).entries()) {
-        if (/^\[?(DATA|payload|TOKEN)\]?$/.test(placeholder)) continue;
+        if (placeholder === mayBeEmpty) continue;
         const args = declared.map((_, at) => (at === position ? "" : "word"));
         await assertRefused(name, args, /The argument .* is empty/);
       }
@@ -185,7 +190,7 @@ describe("a command that writes [slow]", () => {
   it("takes the prefix of all keys only together with -all", async () => {
     const tested: string[] = [];
     for (const name of WRITERS.keys()) {
-      const [placeholder] = parseUsage((await load(name)).usage).placeholders;
+      const [placeholder] = parseUsage(getWriter(name).usage).placeholders;
       if (!placeholder?.includes("PREFIX")) continue;
       tested.push(name);
       for (const { args, input } of listSamples(name)) {
@@ -207,29 +212,39 @@ describe("a command that writes [slow]", () => {
   it("refuses an empty name in an option", async () => {
     const naming = /(^|-)(name|id|node|service|tag|prefix|session|backup|snapshot|to|from|dir)$/;
     for (const name of WRITERS.keys())
-      for (const option of listOptions(await load(name))) {
+      for (const option of listOptions(getWriter(name))) {
         const isText = /^(display-name|tls-server-name|.+-tag)$/.test(option.name);
         if (isText || !option.kind.startsWith("string")) continue;
         if (!naming.test(option.name) && !/^(datacenter|http-addr)$/.test(option.name)) continue;
-        await assertRefused(name, [`--${option.name}=`, ...(await createArguments(name))], /empty/);
+        await assertRefused(name, [`--${option.name}=`, ...createArguments(name)], /empty/);
+      }
+  });
+
+  it("refuses every empty option that is not declared as harmless", async () => {
+    const restricting = /^(selector|rules|max-token-ttl|expires-ttl|user|secret|token-file)$/;
+    for (const [name, command] of WRITERS)
+      for (const option of listOptions(command)) {
+        if (!option.kind.startsWith("string") || option.isPair) continue;
+        if (option.mayBeEmpty) assert.doesNotMatch(option.name, restricting, name);
+        else await assertRefused(name, [`--${option.name}=`, ...createArguments(name)], /is empty/);
       }
   });
 
   it("refuses a second value for an option that takes one", async () => {
     for (const name of WRITERS.keys())
-      for (const option of listOptions(await load(name))) {
+      for (const option of listOptions(getWriter(name))) {
         if (option.kind === "strings") continue;
         const args = [formatOption(option), formatOption(option, 2)];
-        await assertRefused(name, [...args, ...(await createArguments(name))], /only once/);
+        await assertRefused(name, [...args, ...createArguments(name)], /only once/);
       }
   });
 
   it("refuses each combination of options that has no effect", async () => {
     for (const name of WRITERS.keys()) {
-      const known = listOptions(await load(name));
+      const known = listOptions(getWriter(name));
       const format = (option: string): string =>
         formatOption(known.find((spec) => spec.name === option) ?? assert.fail(option));
-      const args = await createArguments(name);
+      const args = createArguments(name);
       if (known.some((option) => option.name === "stale"))
         await assertRefused(name, ["-stale", ...args], /does not apply/);
       for (const { options, needs, excludes = [] } of OPTION_RULES[name] ?? [])
@@ -240,13 +255,13 @@ describe("a command that writes [slow]", () => {
             await assertRefused(name, [option, other, ...args], /The option/);
         }
     }
-    for (const name of Object.keys(OPTION_RULES)) await load(name);
+    for (const name of Object.keys(OPTION_RULES)) getWriter(name);
   });
 
   // A command cannot depend on an option that it never looks up, so it must refuse that option.
   for (const name of Object.keys(SAMPLES))
     it(`looks up or refuses each option: ${name}`, async (t) => {
-      const { flags: own = [] } = await load(name);
+      const { flags: own = [] } = getWriter(name);
       const exempt = [...(LATER_OPTIONS[name] ?? []), ...(SATISFIED_OPTIONS[name] ?? [])];
       // This option of the ACL commands adds lines to their output.
       if (name.startsWith("acl ")) exempt.push("meta");
@@ -258,7 +273,7 @@ describe("a command that writes [slow]", () => {
         const unused = own.filter((option) => !used.has(option.name));
         const ignored: string[] = [];
         const isLocal = sample.writes.every((write) => write.includes("/v1/agent/"));
-        const remote = listOptions(await load(name)).filter((spec) => spec.name === "datacenter");
+        const remote = listOptions(getWriter(name)).filter((spec) => spec.name === "datacenter");
         for (const option of [...unused, ...(isLocal ? remote : [])]) {
           if (OUTPUT_OPTIONS.test(option.name) || exempt.includes(option.name)) continue;
           const result = await run([...name.split(" "), formatOption(option), ...args], input);
@@ -272,7 +287,7 @@ describe("a command that writes [slow]", () => {
     // These commands write to the local Docker engine, so they would fail without a dry run.
     const withoutEngine = [{ args: ["-f", "DIR/images.yaml"], input: "" }];
     for (const name of WRITERS.keys())
-      for (const { name: option } of (await load(name)).flags ?? []) {
+      for (const { name: option } of getWriter(name).flags ?? []) {
         if (option !== "dry-run" && option !== "check") continue;
         for (const { args, input } of name in SAMPLES ? listSamples(name) : withoutEngine) {
           const result = await run([...name.split(" "), `--${option}`, ...args], input);

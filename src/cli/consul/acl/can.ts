@@ -21,6 +21,7 @@ const SUBJECT_FLAGS = ["id", "policy-name", "role-name"];
 
 export const aclCanCommand: Command = {
   usage: "acl can [options] ACCESS RESOURCE [NAME]",
+  writes: false,
   help: `Says whether an access is allowed, and which rule decides. ACCESS is read, list or write, and RESOURCE is a kind of rule, such as key, service or operator. Checks the request's own token, unless an option names another subject, which needs acl:read. Exits with 0 if the access is allowed, and with 2 if it is denied:
 
     $ kvorum acl can -token-file shop.token write key production/shop/settings

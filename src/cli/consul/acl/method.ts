@@ -12,6 +12,7 @@ import {
   createAclReadCommand,
   createAclUpdateCommand,
   createNameFlag,
+  findConflictingFlags,
   findMissingFlag,
   requireFlag,
 } from "./resources.ts";
@@ -79,17 +80,28 @@ const METHOD_FLAGS: readonly FlagSpec[] = [
     kind: "string",
     help: "Type-specific configuration as JSON. Use @FILE to read a file, or - for standard input.",
   },
-  { name: "description", kind: "string", help: "Description of the auth method." },
-  { name: "display-name", kind: "string", help: "Human-readable name of the auth method." },
+  {
+    name: "description",
+    kind: "string",
+    mayBeEmpty: true,
+    help: "Description of the auth method.",
+  },
+  {
+    name: "display-name",
+    kind: "string",
+    mayBeEmpty: true,
+    help: "Human-readable name of the auth method.",
+  },
   {
     name: "max-token-ttl",
     kind: "string",
     value: "duration",
-    help: "Lifetime of tokens created by login, at least 1m.",
+    help: "Lifetime of tokens created by login, at least 1m, or 0s for no limit.",
   },
   {
     name: "token-locality",
     kind: "string",
+    mayBeEmpty: true,
     help: "Scope of the created tokens: local, or global for all datacenters.",
   },
 ];
@@ -152,9 +164,15 @@ const RULE_FLAGS: readonly FlagSpec[] = [
   {
     name: "bind-vars",
     kind: "string",
+    mayBeEmpty: true,
     help: "Variable of a templated-policy binding, as name=VALUE.",
   },
-  { name: "description", kind: "string", help: "Description of the binding rule." },
+  {
+    name: "description",
+    kind: "string",
+    mayBeEmpty: true,
+    help: "Description of the binding rule.",
+  },
   {
     name: "selector",
     kind: "string",
@@ -175,12 +193,26 @@ export const bindingRuleUpdateCommand = createAclUpdateCommand(RULE, {
   help: "Updates a binding rule. Unspecified fields keep their values unless -no-merge is set.",
   flags: [
     ...RULE_FLAGS,
+    {
+      name: "clear",
+      kind: "string",
+      value: "selector",
+      help: "Removes the selector, so that the rule applies to all identities.",
+    },
     { name: "no-merge", kind: "bool", help: "Replaces everything but the ID and the auth method." },
   ],
   validate: (flags) =>
-    requireFlag("id", "update a binding rule")(flags) ?? validateBindVariable(flags),
-  buildBody: buildRuleBody,
+    requireFlag("id", "update a binding rule")(flags) ??
+    validateClear(flags) ??
+    validateBindVariable(flags),
+  buildBody: (flags, kept) =>
+    buildRuleBody(flags, flags.has("clear") ? { ...kept, Selector: "" } : kept),
 });
+
+function validateClear(flags: FlagSet): string | undefined {
+  if (flags.string("clear", "selector") !== "selector") return "The option -clear must be selector";
+  return findConflictingFlags(flags, ["clear", "selector"]);
+}
 
 function validateBindVariable(flags: FlagSet): string | undefined {
   const variable = flags.string("bind-vars");

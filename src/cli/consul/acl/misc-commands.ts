@@ -1,8 +1,9 @@
+import { decodeText } from "../../../lib/util/encoding/text-file.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, runWithClient, withApiClient } from "../../command-helpers.ts";
-import { readSecretArgument, readTextArgument } from "../../input.ts";
+import { readBytesArgument, readSecretArgument } from "../../input.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
 import { ACL_API_FLAGS, findConflictingFlags, findMissingFlag } from "./resources.ts";
 import { TOKEN_RESOURCE_KIND } from "./token.ts";
@@ -10,6 +11,7 @@ import { receiveToken, TOKEN_SINK_FLAG } from "./token-output.ts";
 
 export const aclBootstrapCommand: Command = {
   usage: "acl bootstrap [options] [FILE]",
+  writes: true,
   help: "Creates the initial management token, which has unrestricted access. It can be run only once.\nFILE, or - for standard input, contains the UUID to use as the token's secret.\n\n    $ kvorum acl bootstrap",
   api: ACL_API_FLAGS,
   flags: [...OUTPUT_FLAGS, TOKEN_SINK_FLAG],
@@ -19,7 +21,6 @@ export const aclBootstrapCommand: Command = {
       file === undefined
         ? undefined
         : await readSecretArgument(file === "-" ? file : `@${file}`, terminal);
-    if (secret === "") return failCommand(terminal, "The bootstrap secret is empty");
     const request = secret === undefined ? {} : { body: writeJson({ BootstrapSecret: secret }) };
     const send = () => client.json("PUT", "/v1/acl/bootstrap", request);
     const token = await receiveToken(send, { flags, terminal }, secret ? "known" : "new");
@@ -40,8 +41,10 @@ const AGENT_TOKEN_TYPES = new Map([
 
 export const setAgentTokenCommand: Command = {
   usage: "acl set-agent-token [options] TYPE TOKEN",
+  writes: true,
+  mayBeEmpty: "TOKEN",
   argumentMessages: { prefix: "Error! " },
-  help: "Sets one of an agent's ACL tokens. It survives a restart, unless acl.enable_token_persistence\nis false. TYPE is default (requests without a token), agent (the agent's internal operations),\nrecovery (access to the agent while no server is available), replication, dns, external_checks or\nconfig_file_service_registration. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
+  help: "Sets one of an agent's ACL tokens. It survives a restart, unless acl.enable_token_persistence\nis false. TYPE is default (requests without a token), agent (the agent's internal operations),\nrecovery (access to the agent while no server is available), replication, dns, external_checks or\nconfig_file_service_registration. TOKEN may be @FILE, or - for standard input. Only a literal \"\" clears the token.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
   api: ACL_API_FLAGS,
   async run(flags, terminal) {
     const [kind = "", token = ""] = flags.rest;
@@ -67,6 +70,7 @@ export const setAgentTokenCommand: Command = {
 
 export const translateRulesCommand: Command = {
   usage: "acl translate-rules [options] RULES",
+  writes: false,
   argumentMessages: { missing: "Missing required argument: RULES" },
   help: "Translates legacy rules (before Consul 1.4) to the current syntax. RULES is the rule text, @FILE, or - for standard input.\n\n    $ kvorum acl translate-rules @old.hcl",
   api: ACL_API_FLAGS,
@@ -96,7 +100,7 @@ export const translateRulesCommand: Command = {
               `/v1/acl/rules/translate/${encodeURIComponent(flags.bool("token-secret") ? await lookUpAccessorId(input) : input)}`,
             )
           : await client.ask("POST", "/v1/acl/rules/translate", {
-              body: await readTextArgument(input, terminal),
+              body: decodeText(await readBytesArgument(input, terminal), "the rules"),
             });
         terminal.print(response.body.toString("utf8"));
         return 0;
@@ -114,6 +118,7 @@ export const translateRulesCommand: Command = {
 
 export const loginCommand: Command = {
   usage: "login -method NAME -bearer-token-file FILE -token-sink-file FILE [options]",
+  writes: true,
   help: "Exchanges a bearer token for an ACL token using an auth method, and writes the ACL token to a file.\n\n    $ kvorum login -method staff -bearer-token-file staff.jwt -token-sink-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
@@ -140,9 +145,7 @@ export const loginCommand: Command = {
     const error = findMissingFlag(flags, "method", "token-sink-file", "bearer-token-file");
     if (error !== undefined) return failCommand(terminal, error);
     return withApiClient({ flags, terminal, errorPrefix: "Error logging in" }, async (client) => {
-      const bearer = (
-        await readTextArgument(`@${flags.string("bearer-token-file")}`, terminal)
-      ).trim();
+      const bearer = await readSecretArgument(`@${flags.string("bearer-token-file")}`, terminal);
       const meta = Object.fromEntries(flags.pairs("meta"));
       const body = writeJson({
         AuthMethod: flags.string("method"),
@@ -158,6 +161,7 @@ export const loginCommand: Command = {
 
 export const logoutCommand: Command = {
   usage: "logout [options]",
+  writes: true,
   help: "Deletes the token used for the request. The token must have been created by login.\n\n    $ kvorum logout -token-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   run: runWithClient("Error destroying token", async (client) => {

@@ -44,7 +44,7 @@ export const LITERAL_NAMES_FLAG: FlagSpec = {
 };
 
 const POLICY_FLAGS: readonly FlagSpec[] = [
-  { name: "description", kind: "string", help: "Description of the policy." },
+  { name: "description", kind: "string", mayBeEmpty: true, help: "Description of the policy." },
   LITERAL_NAMES_FLAG,
   {
     name: "rules",

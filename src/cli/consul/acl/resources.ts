@@ -106,6 +106,7 @@ export async function resolveAclResourceKey(
 export function createAclListCommand(kind: AclResourceKind): Command {
   return {
     usage: `acl ${kind.subcommand} list [options]`,
+    writes: false,
     help: `Lists the ${kind.name.replace(/y$/, "ie")}s of the cluster.`,
     api: ACL_API_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG],
@@ -127,6 +128,7 @@ export function createAclReadCommand(
 ): Command {
   return {
     usage: `acl ${kind.subcommand} read [options]`,
+    writes: false,
     help: `Prints one ${kind.name}.`,
     api: ACL_API_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...createSelectorFlags(kind), ...extraFlags],
@@ -170,6 +172,7 @@ async function readAclResource(
 export function createAclDeleteCommand(kind: AclResourceKind): Command {
   return {
     usage: `acl ${kind.subcommand} delete [options]`,
+    writes: true,
     help: `Removes one ${kind.name}.`,
     api: ACL_API_FLAGS,
     flags: [NAMESPACE_FLAG, ...createSelectorFlags(kind)],
@@ -209,6 +212,7 @@ export function createAclCreateCommand(
 ): Command {
   return {
     ...spec,
+    writes: true,
     api: ACL_API_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...spec.flags],
     async run(flags, terminal) {
@@ -231,6 +235,7 @@ export function createAclUpdateCommand(
 ): Command {
   return {
     ...spec,
+    writes: true,
     api: ACL_API_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...createSelectorFlags(kind), ...spec.flags],
     run: runWithClient(`Error reading ${kind.name}`, async (client, flags, terminal) => {

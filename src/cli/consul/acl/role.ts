@@ -41,7 +41,7 @@ const ROLE: AclResourceKind = {
 
 const COMMON_FLAGS: readonly FlagSpec[] = [
   ...ACL_GRANT_FLAGS,
-  { name: "description", kind: "string", help: "Description of the role." },
+  { name: "description", kind: "string", mayBeEmpty: true, help: "Description of the role." },
 ];
 
 export const roleListCommand = createAclListCommand(ROLE);

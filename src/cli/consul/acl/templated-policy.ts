@@ -35,6 +35,7 @@ const PREVIEW_LAYOUT: AclResourceLayout = {
 
 export const templatedPolicyListCommand: Command = {
   usage: "acl templated-policy list [options]",
+  writes: false,
   help: "Lists the policy templates.",
   api: ACL_API_FLAGS,
   flags: [PRETTY_FORMAT_FLAG],
@@ -49,6 +50,7 @@ export const templatedPolicyListCommand: Command = {
 
 export const templatedPolicyReadCommand: Command = {
   usage: "acl templated-policy read -name NAME [options]",
+  writes: false,
   help: "Prints a policy template. With -meta, also prints its rules.",
   api: ACL_API_FLAGS,
   flags: [NAME_FLAG, ...OUTPUT_FLAGS],
@@ -67,6 +69,7 @@ export const templatedPolicyReadCommand: Command = {
 
 export const templatedPolicyPreviewCommand: Command = {
   usage: "acl templated-policy preview -name NAME [options]",
+  writes: false,
   help: "Prints the policy that a template generates.\n\n    $ kvorum acl templated-policy preview -name builtin/service -var name:web",
   api: ACL_API_FLAGS,
   flags: [NAME_FLAG, TEMPLATE_VARIABLE_FLAG, PRETTY_FORMAT_FLAG],

@@ -13,6 +13,7 @@ import { receiveToken, TOKEN_SINK_FLAG } from "./token-output.ts";
 
 export const tokenCloneCommand: Command = {
   usage: "acl token clone -id ID [options]",
+  writes: true,
   help: "Creates a token with the same permissions as an existing token.",
   api: ACL_API_FLAGS,
   flags: [
@@ -22,6 +23,7 @@ export const tokenCloneCommand: Command = {
     {
       name: "description",
       kind: "string",
+      mayBeEmpty: true,
       help: "Description of the new token. Defaults to that of the original.",
     },
     {

@@ -82,7 +82,7 @@ export const TOKEN_RESOURCE_KIND: AclResourceKind = {
 const TOKEN_FLAGS: readonly FlagSpec[] = [
   ...ACL_GRANT_FLAGS,
   ...ROLE_FLAGS,
-  { name: "description", kind: "string", help: "Description of the token." },
+  { name: "description", kind: "string", mayBeEmpty: true, help: "Description of the token." },
 ];
 
 export const tokenListCommand = createAclListCommand(TOKEN_RESOURCE_KIND);
@@ -130,17 +130,10 @@ export const tokenCreateCommand = createAclCreateCommand(TOKEN_RESOURCE_KIND, {
   receive: (send, context) =>
     receiveToken(send, context, context.flags.has("secret") ? "known" : "new"),
   async buildBody(flags, _kept, terminal) {
-    const ids = {
-      accessor: flags.string("accessor"),
-      secret: await readSecretArgument(flags.string("secret"), terminal),
-    };
-    // The server would generate an empty ID, although the caller means to choose it.
-    for (const [name, id] of Object.entries(ids))
-      if (flags.has(name) && id === "")
-        throw new BadRequestError(`-${name} is empty. To get a random ID, omit it`);
+    const secret = await readSecretArgument(flags.string("secret"), terminal);
     return {
-      ...(flags.has("accessor") ? { AccessorID: ids.accessor } : {}),
-      ...(flags.has("secret") ? { SecretID: ids.secret } : {}),
+      ...(flags.has("accessor") ? { AccessorID: flags.string("accessor") } : {}),
+      ...(flags.has("secret") ? { SecretID: secret } : {}),
       ...(flags.has("expires-ttl") ? { ExpirationTTL: flags.string("expires-ttl") } : {}),
       Description: flags.string("description"),
       Local: flags.bool("local"),

@@ -8,6 +8,7 @@ const HOOK_START_WAIT_MS = 30_000;
 
 export const volumeConfirmCommand: DockerCommand = {
   usage: "volume confirm [OPTIONS] VOLUME [VOLUME...]",
+  writes: true,
   help: `Let tasks start on a restored volume
 
 Tasks and scheduled backups wait for this command if the volume's files changed during a backup that

@@ -13,6 +13,7 @@ import { callAgent, shortenBackupId, withSlowNotice } from "./api.ts";
 
 export const backupInitCommand: DockerCommand = {
   usage: "backup init [OPTIONS]",
+  writes: true,
   help: `Create the restic repository that the agent's backup.repository names
 
 Run it once, on one node. All nodes must reach the same repository, so a directory has to be on a
@@ -43,6 +44,7 @@ directory needs that once, unless "kvorum init" has created the cluster with it.
 
 export const backupListCommand: DockerCommand = {
   usage: "backup ls [OPTIONS] [VOLUME]",
+  writes: false,
   help: `List the backups in the repository, oldest first
 
 Without VOLUME, this needs a management token. A new cluster saves snapshots too: tell them from
@@ -78,6 +80,7 @@ the backup has a restore hook. The size of a snapshot needs restic 0.17.`,
 
 export const backupGetCommand: DockerCommand = {
   usage: "backup get ID FILE",
+  writes: false,
   help: `Download a backup
 
 A cluster's backup is a file for "kvorum snapshot restore". A volume's backup is a tar archive.`,

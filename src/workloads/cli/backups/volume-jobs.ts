@@ -28,6 +28,7 @@ type JobResult = BackupResult & { readonly newReference?: string };
 
 export const volumeBackupCommand: DockerCommand = {
   usage: "volume backup VOLUME [VOLUME...]",
+  writes: true,
   help: `Back up volumes to the repository now
 
 These labels of a volume, or annotations of a claim, control its backups:
@@ -50,6 +51,7 @@ Interrupting this command does not cancel the backup.`,
 
 export const volumeRestoreCommand: DockerCommand = {
   usage: "volume restore [OPTIONS] [VOLUME...]",
+  writes: true,
   help: `Restore volumes from the repository
 
 The volume's tasks stop meanwhile. Its current data stays until the whole backup is on the node's

@@ -17,6 +17,7 @@ import {
 /** Like `swarm init`, but enables ACLs and also works on a machine with no running agent. */
 export const initCommand: DockerCommand = {
   usage: "init [OPTIONS]",
+  writes: true,
   help: "Initializes a secure cluster with TLS between agents, gossip encryption and ACLs\n\nPrints the management token and the join commands for servers and workers. For example, on three machines with running agents:\n\n    $ kvorum init\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377     # on another server, as printed\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377     # on a worker, as printed\n\nIf no agent is running, it writes an agent configuration file and prints the command to start the agent.",
   flags: [
     ...SWARM_ADDRESS_FLAGS.filter(

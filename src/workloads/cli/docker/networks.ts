@@ -14,6 +14,7 @@ export const networkRemoveCommand = createRemoveCommand(SWARM_OBJECT_KINDS.netwo
 
 export const networkCreateCommand: DockerCommand = {
   usage: "network create [OPTIONS] NETWORK",
+  writes: true,
   help: "Create a network",
   flags: [
     { name: "attachable", kind: "bool", help: "Enable manual container attachment" },
@@ -79,6 +80,7 @@ function buildNetworkRequest(flags: FlagSet, name: string): JsonObject {
 
 export const networkListCommand: DockerCommand = {
   usage: "network ls [OPTIONS]",
+  writes: false,
   help: "List networks of the cluster",
   flags: [...LIST_FLAGS, { name: "no-trunc", kind: "bool", help: "Do not truncate the output" }],
   async execute(call) {

@@ -27,6 +27,7 @@ async function resolveNodeName(nameOrId: string, call: DockerCommandContext): Pr
 
 export const nodeListCommand: DockerCommand = {
   usage: "node ls [OPTIONS]",
+  writes: false,
   help: "List nodes in the swarm",
   flags: LIST_FLAGS,
   async execute(call) {
@@ -91,6 +92,7 @@ function formatManagerStatus({ ManagerStatus: status }: EngineNode): string {
 
 export const nodePsCommand: DockerCommand = {
   usage: "node ps [OPTIONS] [NODE...]",
+  writes: false,
   help: "List tasks running on one or more nodes, defaults to current node",
   flags: TASK_LIST_FLAGS,
   async execute(call) {
@@ -123,6 +125,7 @@ export const nodeRemoveCommand = createRemoveCommand(SWARM_OBJECT_KINDS.node, [
 
 export const nodeUpdateCommand: DockerCommand = {
   usage: "node update [OPTIONS] NODE",
+  writes: true,
   help: "Update a node",
   flags: [
     {
@@ -193,6 +196,7 @@ function roleCommand(
 ): DockerCommand {
   return {
     usage: `node ${verb} NODE [NODE...]`,
+    writes: true,
     help,
     flags: [],
     async execute(call) {

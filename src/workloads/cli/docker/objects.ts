@@ -66,6 +66,7 @@ export function createRemoveCommand(
   const NAME = kind.name.toUpperCase();
   return {
     usage: `${kind.name} rm ${flags.length === 0 ? "" : "[OPTIONS] "}${NAME} [${NAME}...]`,
+    writes: true,
     help:
       kind.name === "node"
         ? "Remove one or more nodes from the swarm"
@@ -112,6 +113,7 @@ export function createInspectCommand<P extends EngineCollection>({
   const NAME = kind.name.toUpperCase();
   return {
     usage: `${kind.name} inspect [OPTIONS] ${kind.name === "node" ? "self|" : ""}${NAME} [${NAME}...]`,
+    writes: false,
     help: `Display detailed information on one or more ${kind.name}s`,
     flags: [
       INSPECT_FORMAT_FLAG,

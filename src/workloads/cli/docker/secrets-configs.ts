@@ -27,6 +27,7 @@ export const configInspectCommand = createInspectCommand({
 function createCommand(kind: "secret" | "config"): DockerCommand {
   const isSecret = kind === "secret";
   return {
+    writes: true,
     usage: isSecret
       ? "secret create [OPTIONS] SECRET [file|-]"
       : "config create [OPTIONS] CONFIG file|-",
@@ -96,6 +97,7 @@ function listCommand(kind: "secret" | "config"): DockerCommand {
   };
   return {
     usage: `${kind} ls [OPTIONS]`,
+    writes: false,
     help: `List ${kind}s`,
     flags: LIST_FLAGS,
     async execute(call) {

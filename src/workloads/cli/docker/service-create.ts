@@ -7,6 +7,7 @@ import { buildServiceSpec } from "./service-spec.ts";
 
 export const serviceCreateCommand: DockerCommand = {
   usage: "service create [OPTIONS] IMAGE [COMMAND] [ARG...]",
+  writes: true,
   help: 'Create a new service: a program that the cluster keeps running with the specified number of replicas\n\nIf the image name is "process", the remaining arguments run as a plain process instead of a container. The PORT environment\nvariable contains a free port for the process to use.',
   flags: SERVICE_CREATE_FLAGS,
   async execute({ flags, args, terminal, api }) {

@@ -12,6 +12,7 @@ import { resolveVariables, runSession } from "./task-session.ts";
 
 export const serviceExecCommand: DockerCommand = {
   usage: "service exec [OPTIONS] SERVICE|SERVICE.SLOT|TASK COMMAND [ARG...]",
+  writes: true,
   help: "Run a command in a running task on any node",
   flags: [
     { name: "container", kind: "string", help: "Container of the task (default: the main one)" },
@@ -24,7 +25,13 @@ export const serviceExecCommand: DockerCommand = {
       kind: "string",
       help: "Username or UID (<name|uid>[:<group|gid>])",
     },
-    { name: "workdir", short: "w", kind: "string", help: "Working directory of the command" },
+    {
+      name: "workdir",
+      short: "w",
+      kind: "string",
+      mayBeEmpty: true,
+      help: "Working directory of the command",
+    },
   ],
   hasRawOutput: true,
   async execute(call) {

@@ -21,6 +21,7 @@ export const SERVICE_LIST_QUERY = { status: "true", condition: "1" } as const;
 
 export const serviceListCommand: DockerCommand = {
   usage: "service ls [OPTIONS]",
+  writes: false,
   help: "List services",
   flags: LIST_FLAGS,
   async execute(call) {

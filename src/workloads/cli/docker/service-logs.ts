@@ -16,6 +16,7 @@ const SYSTEM_ERROR_STREAM_ID = 3;
 
 export const serviceLogsCommand: DockerCommand = {
   usage: "service logs [OPTIONS] SERVICE|TASK",
+  writes: false,
   help: "Fetch the logs of a service or task",
   flags: [
     { name: "container", kind: "string", help: "Container of the tasks (default: the main one)" },

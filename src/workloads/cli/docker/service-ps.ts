@@ -6,6 +6,7 @@ import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
 export const servicePsCommand: DockerCommand = {
   usage: "service ps [OPTIONS] SERVICE [SERVICE...]",
+  writes: false,
   help: "List the tasks of one or more services",
   flags: TASK_LIST_FLAGS,
   async execute(call) {

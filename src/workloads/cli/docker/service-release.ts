@@ -3,6 +3,7 @@ import type { VolumeReleaseResponse } from "../../../model/workload/index.ts";
 
 export const serviceReleaseCommand: DockerCommand = {
   usage: "service release [OPTIONS] SERVICE[.SLOT]",
+  writes: true,
   help: `Release a replica from the node that holds its local volumes
 
 The replica starts on another node. Its data is not copied. If the old node is only unreachable,

@@ -7,6 +7,7 @@ import { setValueAtPath } from "./spec/edit.ts";
 
 export const serviceScaleCommand: DockerCommand = {
   usage: "service scale SERVICE=REPLICAS [SERVICE=REPLICAS...]",
+  writes: true,
   help: "Scale one or multiple replicated services",
   flags: [
     {

@@ -11,6 +11,7 @@ const WITH_ROLLBACK = new Set(["rollback", "detach", "quiet"]);
 
 export const serviceUpdateCommand: DockerCommand = {
   usage: "service update [OPTIONS] SERVICE",
+  writes: true,
   help: "Update a service",
   flags: SERVICE_UPDATE_FLAGS,
   async execute(call) {
@@ -29,6 +30,7 @@ export const serviceUpdateCommand: DockerCommand = {
 
 export const serviceRollbackCommand: DockerCommand = {
   usage: "service rollback [OPTIONS] SERVICE",
+  writes: true,
   help: `Revert changes to a service's configuration
 
 Without --to it undoes the last change, and skips versions that never became healthy.

@@ -10,6 +10,7 @@ import { SERVICE_UPDATE_FLAGS } from "./service-flags.ts";
 
 export const serviceVersionsCommand: DockerCommand = {
   usage: "service versions [OPTIONS] SERVICE",
+  writes: false,
   help: "List the versions that a service can be rolled back to, newest first",
   flags: [JSON_FORMAT_FLAG],
   async execute({ args: [name = ""], api, flags, terminal }) {
@@ -29,6 +30,7 @@ export const serviceVersionsCommand: DockerCommand = {
 
 export const servicePromoteCommand: DockerCommand = {
   usage: "service promote [OPTIONS] SERVICE",
+  writes: true,
   help: "Resume an update that is paused after its canaries, and update the remaining tasks",
   flags: SERVICE_UPDATE_FLAGS.filter(({ name }) => name === "detach" || name === "quiet"),
   async execute(call) {
@@ -44,6 +46,7 @@ export const servicePromoteCommand: DockerCommand = {
 
 export const serviceRebalanceCommand: DockerCommand = {
   usage: "service rebalance [OPTIONS] [SERVICE...]",
+  writes: true,
   help: "Move tasks to nodes with more free capacity, for example after adding a node\n\nIf no service is specified, all services are rebalanced. Services with the label kvorum.rebalance=auto are rebalanced automatically.",
   flags: [
     { name: "dry-run", kind: "bool", help: "Show which tasks would move without moving them" },

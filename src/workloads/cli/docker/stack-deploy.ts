@@ -12,6 +12,7 @@ const FILES: DockerFlag = {
 
 export const stackDeployCommand: DockerCommand = {
   usage: "stack deploy [OPTIONS] STACK",
+  writes: true,
   help: "Deploy a new stack or update an existing stack\n\nMultiple Compose files are merged, and later files override earlier ones.",
   flags: [
     FILES,
@@ -42,6 +43,7 @@ export const stackDeployCommand: DockerCommand = {
 
 export const stackConfigCommand: DockerCommand = {
   usage: "stack config [OPTIONS]",
+  writes: false,
   help: "Outputs the final config file, after doing merges and interpolations",
   flags: [
     FILES,

@@ -33,6 +33,7 @@ function listStackServices(
 
 export const stackListCommand: DockerCommand = {
   usage: "stack ls [OPTIONS]",
+  writes: false,
   help: "List stacks",
   flags: LIST_FLAGS.filter(({ name }) => name === "format"),
   async execute(call) {
@@ -55,6 +56,7 @@ export const stackListCommand: DockerCommand = {
 
 export const stackServicesCommand: DockerCommand = {
   usage: "stack services [OPTIONS] STACK",
+  writes: false,
   help: "List the services in the stack",
   flags: LIST_FLAGS,
   async execute(call) {
@@ -73,6 +75,7 @@ export const stackServicesCommand: DockerCommand = {
 
 export const stackPsCommand: DockerCommand = {
   usage: "stack ps [OPTIONS] STACK",
+  writes: false,
   help: "List the tasks in the stack",
   flags: TASK_LIST_FLAGS,
   async execute(call) {
@@ -91,6 +94,7 @@ export const stackPsCommand: DockerCommand = {
 
 export const stackRemoveCommand: DockerCommand = {
   usage: "stack rm [OPTIONS] STACK [STACK...]",
+  writes: true,
   help: "Remove one or more stacks",
   flags: [
     {

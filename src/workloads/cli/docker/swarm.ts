@@ -39,6 +39,7 @@ export const SWARM_ADDRESS_FLAGS: readonly DockerFlag[] = [
   {
     name: "advertise-addr",
     kind: "string",
+    mayBeEmpty: true,
     help: "Advertised address (format: <ip|interface>[:port])",
   },
   {
@@ -49,6 +50,7 @@ export const SWARM_ADDRESS_FLAGS: readonly DockerFlag[] = [
   {
     name: "data-path-addr",
     kind: "string",
+    mayBeEmpty: true,
     help: "Address or interface for data path traffic, which must be the advertised one",
   },
   {
@@ -88,6 +90,7 @@ const SETTINGS: readonly DockerFlag[] = [
 
 export const swarmInitCommand: DockerCommand = {
   usage: "swarm init [OPTIONS]",
+  writes: true,
   help: "Initialize a swarm",
   flags: [
     ...SWARM_ADDRESS_FLAGS,
@@ -152,6 +155,7 @@ export const swarmInitCommand: DockerCommand = {
 
 export const swarmJoinCommand: DockerCommand = {
   usage: "swarm join [OPTIONS] HOST:PORT",
+  writes: true,
   help: "Join a swarm as a node and/or manager",
   flags: [
     ...SWARM_ADDRESS_FLAGS,
@@ -178,6 +182,7 @@ export const swarmJoinCommand: DockerCommand = {
 
 export const swarmLeaveCommand: DockerCommand = {
   usage: "swarm leave [OPTIONS]",
+  writes: true,
   help: "Leave the swarm",
   flags: [
     {
@@ -198,6 +203,7 @@ export const swarmLeaveCommand: DockerCommand = {
 
 export const swarmJoinTokenCommand: DockerCommand = {
   usage: "swarm join-token [OPTIONS] (worker|manager)",
+  writes: true,
   help: "Manage join tokens",
   flags: [
     { name: "quiet", short: "q", kind: "bool", help: "Only display token" },
@@ -223,6 +229,7 @@ export const swarmJoinTokenCommand: DockerCommand = {
 
 export const swarmUpdateCommand: DockerCommand = {
   usage: "swarm update [OPTIONS]",
+  writes: true,
   help: "Update the swarm",
   flags: [
     ...SETTINGS,
@@ -258,6 +265,7 @@ export const swarmUpdateCommand: DockerCommand = {
 
 export const swarmCaCommand: DockerCommand = {
   usage: "swarm ca [OPTIONS]",
+  writes: true,
   help: "Display and rotate the root CA",
   flags: [
     CERT_EXPIRY_FLAG,
@@ -315,6 +323,7 @@ async function warnOfDownNodes({
 
 export const swarmUnlockKeyCommand: DockerCommand = {
   usage: "swarm unlock-key [OPTIONS]",
+  writes: true,
   help: "Manage the unlock key",
   flags: [
     { name: "quiet", short: "q", kind: "bool", help: "Only display token" },
@@ -346,6 +355,7 @@ export const swarmUnlockKeyCommand: DockerCommand = {
 
 export const swarmUnlockCommand: DockerCommand = {
   usage: "swarm unlock",
+  writes: true,
   help: "Unlock swarm",
   flags: [],
   async execute(call) {

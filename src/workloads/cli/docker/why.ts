@@ -18,6 +18,7 @@ const NO_WORKLOAD_STATUSES: ReadonlySet<number> = new Set([404, 403, 503]);
 
 export const whyCommand: DockerCommand = {
   usage: "why [OPTIONS] SERVICE[:PORT]|TASK|NODE",
+  writes: false,
   help: "Explains task placement, why tasks are not running, and where ports are routed\n\n    $ kvorum why web       all tasks of the service, or its instances and recent events\n    $ kvorum why web.2     a single task\n    $ kvorum why shop/web  a Kubernetes workload, as NAMESPACE/NAME\n    $ kvorum why node-3    the tasks on a node\n    $ kvorum why web:8080  where this node routes connections to port 8080\n    $ kvorum why :8080     the same, for whichever service publishes the port",
   flags: [
     PRETTY_FORMAT_FLAG,

@@ -18,6 +18,7 @@ const INTERRUPTED = 130;
 
 export const volumeExportCommand: DockerCommand = {
   usage: "volume export [OPTIONS] VOLUME [FILE]",
+  writes: true,
   help: `Write a volume's contents to a tar archive
 
 Without FILE, or with "-", the archive goes to standard output. A FILE that ends in .gz or .tgz is
@@ -80,6 +81,7 @@ VOLUME can be a stale copy, as NAME@NODE.`,
 
 export const volumeImportCommand: DockerCommand = {
   usage: "volume import [OPTIONS] VOLUME [FILE]",
+  writes: true,
   help: `Replace a volume's contents with a tar or tar.gz archive
 
 Without FILE, or with "-", the archive comes from standard input. The volume's tasks stop meanwhile.

@@ -16,6 +16,7 @@ import {
 
 export const volumeMoveCommand: DockerCommand = {
   usage: "volume move [OPTIONS] VOLUME [NODE]",
+  writes: true,
   help: `Move a volume to another node
 
 The new node first gets the tasks' images and files. Then the tasks stop, the data is copied and
@@ -40,6 +41,7 @@ The move continues if this command ends; "kvorum volume cancel" stops it.`,
 
 export const volumeCancelCommand: DockerCommand = {
   usage: "volume cancel VOLUME",
+  writes: true,
   help: "Cancel a move, export, import or backup, and leave the volume as it was",
   flags: [],
   async execute(call) {

@@ -30,6 +30,7 @@ const FILTERS: Readonly<Record<string, (volume: VolumeDetails, value: string) =>
 
 export const volumeListCommand: DockerCommand = {
   usage: "volume ls [OPTIONS]",
+  writes: false,
   help: `List the volumes of all nodes
 
 Filter by name, node, service or state. BACKUP is the age of the last backup, "none", or for a
@@ -79,6 +80,7 @@ stale copy, how long it has been stale. The states are:
 
 export const volumeInspectCommand: DockerCommand = {
   usage: "volume inspect [OPTIONS] VOLUME [VOLUME...]",
+  writes: false,
   help: "Display each copy of one or more volumes as JSON",
   flags: [INSPECT_FORMAT_FLAG],
   execute: (call) =>
@@ -94,6 +96,7 @@ export const volumeInspectCommand: DockerCommand = {
 
 export const volumeAdoptCommand: DockerCommand = {
   usage: "volume adopt [OPTIONS] VOLUME [VOLUME...]",
+  writes: true,
   help: `Choose the node whose copy of a volume is live
 
 A workload adopts its data by itself if exactly one node has it. Use this command when several
@@ -140,6 +143,7 @@ task keeps running until the node reconnects.
 
 export const volumeRemoveCommand: DockerCommand = {
   usage: "volume rm [OPTIONS] VOLUME [VOLUME...]",
+  writes: true,
   help: `Delete volumes with their data
 
 No service may refer to the volume. Its stale copies are deleted with it; NAME@NODE deletes only the

@@ -24,6 +24,7 @@ const MAX_LISTED_LABELS = 10;
 
 export const aclApplyCommand: Command = {
   usage: "acl apply [options] DIRECTORY",
+  writes: true,
   help: `Makes the policies, roles and binding rules match the files below a directory. NAME.hcl has the rules of one policy, and a YAML or JSON file has the sections policies, roles and binding-rules. Validates all files, shows the difference, and asks first. All changes take effect at once, and none may take acl:write from its own token:
 
     $ kvorum acl apply acl/

@@ -18,6 +18,7 @@ interface BuildOptions {
 
 export const composeBuildCommand: DockerCommand = {
   usage: "compose build [OPTIONS] [SERVICE...]",
+  writes: true,
   help: "Build the images of services with the local Docker Engine",
   flags: [
     ...PROJECT_FLAGS,

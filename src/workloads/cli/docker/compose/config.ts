@@ -29,6 +29,7 @@ const LISTS: Readonly<Record<string, (workload: TranslatedProject) => readonly s
 
 export const composeConfigCommand: DockerCommand = {
   usage: "compose config [OPTIONS] [SERVICE...]",
+  writes: false,
   help: "Validate a project, and print it merged and interpolated",
   flags: [
     ...PROJECT_FLAGS,

@@ -26,6 +26,7 @@ const STANDARD_STREAM = "-";
 
 export const composeCpCommand: DockerCommand = {
   usage: "compose cp [OPTIONS] SERVICE:SOURCE DESTINATION | SOURCE SERVICE:DESTINATION",
+  writes: true,
   help: 'Copy files between a service and this machine\n\nFiles are copied from the first replica, and to all replicas. A local path of "-" is a tar archive on standard input or output.',
   flags: [
     ...PROJECT_FLAGS,

@@ -15,6 +15,7 @@ import { printChanges, sendApplyRequest } from "./workload-api.ts";
 
 export const composeDownCommand: DockerCommand = {
   usage: "compose down [OPTIONS] [SERVICE...]",
+  writes: true,
   help: "Remove the services, networks, secrets and configs of a project\n\nVolumes remain, and the next deployment finds them on their nodes.",
   flags: [
     ...PROJECT_FLAGS,

@@ -16,11 +16,18 @@ export const PROGRAM_FLAGS: readonly DockerFlag[] = [
   { name: "no-TTY", kind: "bool", help: "The same as --no-tty" },
   { name: "tty", short: "t", kind: "bool", help: "Allocate a pseudo-TTY (default in a terminal)" },
   { name: "user", short: "u", kind: "string", help: "Run the command as this user" },
-  { name: "workdir", short: "w", kind: "string", help: "Working directory of the command" },
+  {
+    name: "workdir",
+    short: "w",
+    kind: "string",
+    mayBeEmpty: true,
+    help: "Working directory of the command",
+  },
 ];
 
 export const composeExecCommand: DockerCommand = {
   usage: "compose exec [OPTIONS] SERVICE COMMAND [ARG...]",
+  writes: true,
   help: "Run a command in a running replica, on any node",
   flags: [...PROJECT_FLAGS, ...PROGRAM_FLAGS, INDEX_FLAG],
   hasRawOutput: true,

@@ -32,6 +32,7 @@ const CONCURRENT_STREAMS = 8;
 
 export const composeLsCommand: DockerCommand = {
   usage: "compose ls [OPTIONS]",
+  writes: false,
   help: "List the projects of the cluster",
   flags: [
     ...PROJECT_FLAGS,
@@ -65,6 +66,7 @@ export const composeLsCommand: DockerCommand = {
 
 export const composeTopCommand: DockerCommand = {
   usage: "compose top [OPTIONS] [SERVICE...]",
+  writes: false,
   help: "List the processes of a project on all nodes",
   flags: [...PROJECT_FLAGS, JSON_FORMAT_FLAG],
   async execute(call) {
@@ -88,6 +90,7 @@ export const composeTopCommand: DockerCommand = {
 
 export const composeImagesCommand: DockerCommand = {
   usage: "compose images [OPTIONS] [SERVICE...]",
+  writes: false,
   help: "List the image of each replica",
   flags: [
     ...PROJECT_FLAGS,
@@ -136,6 +139,7 @@ export const composeImagesCommand: DockerCommand = {
 
 export const composePortCommand: DockerCommand = {
   usage: "compose port [OPTIONS] SERVICE PRIVATE_PORT",
+  writes: false,
   help: "Print the published address of a port\n\nIt is open on every node, or with mode: host on the replica's node.",
   flags: [
     ...PROJECT_FLAGS,

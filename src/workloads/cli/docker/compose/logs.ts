@@ -21,6 +21,7 @@ const MAX_BUFFERED_LENGTH = 16 * 1024 * 1024;
 
 export const composeLogsCommand: DockerCommand = {
   usage: "compose logs [OPTIONS] [SERVICE...]",
+  writes: false,
   help: "Print the logs of a project's tasks on all nodes",
   flags: [
     ...listProjectFlagsWithout("f"),

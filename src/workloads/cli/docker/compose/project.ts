@@ -40,8 +40,13 @@ export const PROJECT_FLAGS: readonly DockerFlag[] = [
     kind: "string",
     help: "Directory against which relative paths are resolved",
   },
-  { name: "env-file", kind: "strings", help: "File to read variables from, instead of .env" },
-  { name: "profile", kind: "strings", help: "Enable the services of a profile" },
+  {
+    name: "env-file",
+    kind: "strings",
+    mayBeEmpty: true,
+    help: "File to read variables from, instead of .env",
+  },
+  { name: "profile", kind: "strings", mayBeEmpty: true, help: "Enable the services of a profile" },
   { name: "ansi", kind: "string", help: "Accepted for compatibility; the output is always plain" },
   { name: "progress", kind: "string", help: 'Type of progress output: "quiet" omits it' },
 ];

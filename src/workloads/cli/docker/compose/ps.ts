@@ -55,6 +55,7 @@ const LAYOUT = {
 
 export const composePsCommand: DockerCommand = {
   usage: "compose ps [OPTIONS] [SERVICE...]",
+  writes: false,
   help: "List the tasks of a project",
   flags: [
     ...PROJECT_FLAGS,

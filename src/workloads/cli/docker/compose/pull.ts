@@ -9,6 +9,7 @@ import { DRY_RUN_FLAG, loadProjectFromFlags, PROJECT_FLAGS } from "./project.ts"
 
 export const composePullCommand: DockerCommand = {
   usage: "compose pull [OPTIONS] [SERVICE...]",
+  writes: true,
   help: "Pull the images of services into this machine's engine\n\nThe next up deploys these versions, and the other nodes pull them then.",
   flags: [
     ...PROJECT_FLAGS,

@@ -48,6 +48,7 @@ export const TIMEOUT_FLAG: DockerFlag = {
 
 export const composeStopCommand: DockerCommand = {
   usage: "compose stop [OPTIONS] [SERVICE...]",
+  writes: true,
   help: "Stop services\n\nThey keep their files, and stay stopped until start, restart or up.",
   flags: [...PROJECT_FLAGS, DRY_RUN_FLAG, TIMEOUT_FLAG],
   async execute(call) {
@@ -58,6 +59,7 @@ export const composeStopCommand: DockerCommand = {
 
 export const composeStartCommand: DockerCommand = {
   usage: "compose start [OPTIONS] [SERVICE...]",
+  writes: true,
   help: "Start services that are stopped or have exited, and their dependencies",
   flags: [
     ...PROJECT_FLAGS,
@@ -88,6 +90,7 @@ export const composeStartCommand: DockerCommand = {
 
 export const composeRestartCommand: DockerCommand = {
   usage: "compose restart [OPTIONS] [SERVICE...]",
+  writes: true,
   help: "Restart services\n\nAll replicas restart at once, keep their files, and ignore changes to the Compose files. They see edits to mounted project files.",
   flags: [
     ...PROJECT_FLAGS,
@@ -113,6 +116,7 @@ export const composeRestartCommand: DockerCommand = {
 
 export const composeKillCommand: DockerCommand = {
   usage: "compose kill [OPTIONS] [SERVICE...]",
+  writes: true,
   help: "Kill services, or send them a signal\n\nAfter SIGKILL, a service is stopped. If another signal ends a task, its restart policy applies.",
   flags: [
     ...PROJECT_FLAGS,
@@ -150,6 +154,7 @@ export const composeKillCommand: DockerCommand = {
 
 export const composeRmCommand: DockerCommand = {
   usage: "compose rm [OPTIONS] [SERVICE...]",
+  writes: true,
   help: "Remove stopped services\n\nTheir files outside volumes are lost.",
   flags: [
     ...listProjectFlagsWithout("f"),

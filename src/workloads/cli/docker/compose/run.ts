@@ -55,7 +55,7 @@ const FLAGS: readonly DockerFlag[] = [
   { name: "rm", kind: "bool", help: "Remove the job when it ends" },
   { name: "no-deps", kind: "bool", help: "Do not start the service's dependencies" },
   { name: "name", kind: "string", help: "Name of the job, after the project's prefix" },
-  { name: "entrypoint", kind: "string", help: "Override the entry point" },
+  { name: "entrypoint", kind: "string", mayBeEmpty: true, help: "Override the entry point" },
   { name: "env-from-file", kind: "strings", help: "Read environment variables from a file" },
   { name: "label", short: "l", kind: "strings", help: "Add or override a container label" },
   { name: "volume", short: "v", kind: "strings", help: "Mount a volume or directory" },
@@ -78,6 +78,7 @@ const FLAGS: readonly DockerFlag[] = [
 
 export const composeRunCommand: DockerCommand = {
   usage: "compose run [OPTIONS] SERVICE [COMMAND] [ARG...]",
+  writes: true,
   help: "Run a one-off command in a new task of a service\n\nThe task has the service's volumes, networks, secrets and placement, but not its ports.",
   flags: [...listProjectFlagsWithout("p"), DRY_RUN_FLAG, ...PROGRAM_FLAGS, ...FLAGS],
   hasRawOutput: true,

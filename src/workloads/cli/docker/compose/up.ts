@@ -138,6 +138,7 @@ const RESOLVE_MODES = new Map([
 
 export const composeUpCommand: DockerCommand = {
   usage: "compose up [OPTIONS] [SERVICE...]",
+  writes: true,
   help: "Create or update the services of a project\n\nWithout --detach, the command follows the logs, and an interrupt stops the services.",
   flags: [...PROJECT_FLAGS, DRY_RUN_FLAG, ...FLAGS, ...LOG_FORMAT_FLAGS],
   async execute(call) {
@@ -199,6 +200,7 @@ export const composeUpCommand: DockerCommand = {
 
 export const composeScaleCommand: DockerCommand = {
   usage: "compose scale [OPTIONS] SERVICE=NUMBER...",
+  writes: true,
   help: "Set the number of replicas of services\n\nThis runs up --detach --scale for the services, so it also applies changes to their files.",
   flags: [...PROJECT_FLAGS, DRY_RUN_FLAG, ...FLAGS.filter(({ name }) => name === "no-deps")],
   execute(call) {

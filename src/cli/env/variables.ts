@@ -7,8 +7,7 @@ import {
   type MergedSettings,
   type SettingValue,
 } from "../../api/mirror/index.ts";
-import type { JsonValue } from "../../lib/util/json.ts";
-import { formatJson } from "../keys/document-changes.ts";
+import { formatSpelledJson } from "../../lib/util/encoding/spelled-json.ts";
 
 /** Linux starts no program with a longer variable, counted with its name and its terminator. */
 const MAX_VARIABLE_BYTES = 128 * 1024;
@@ -88,8 +87,8 @@ function formatValue(setting: SettingValue): string | undefined {
   if (hasBytes(value)) refuse(setting, "a variable must be UTF-8 text");
   if (typeof value === "string")
     return value.includes("\0") ? refuse(setting, "a variable cannot contain a NUL byte") : value;
-  if (typeof value === "object" && !Array.isArray(value)) return undefined;
-  return formatJson(value as JsonValue);
+  const json = formatSpelledJson(value);
+  return json === "null" || json === "{}" ? undefined : json;
 }
 
 function hasBytes(value: unknown): boolean {

@@ -1,7 +1,7 @@
 // Compares two stored values as JSON documents.
 import { isUtf8 } from "node:buffer";
-import { JsonSyntaxError, parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
-import { type JsonValue, writeJson } from "../../lib/util/json.ts";
+import { JsonSyntaxError } from "../../lib/util/encoding/json-parse.ts";
+import { formatSpelledJson, parseSpelledJson } from "../../lib/util/encoding/spelled-json.ts";
 import { listPathChanges, type PathChange } from "../../lib/util/path-changes.ts";
 
 /** A change whose values are JSON text. */
@@ -20,12 +20,14 @@ export function listDocumentChanges(
 ): readonly DocumentChange[] {
   try {
     if (![before, after].every((value) => value === undefined || isDocument(value))) return [];
-    const [from, to] = [before, after].map((value) => value && parseSingleJsonValue(`${value}`));
-    return listPathChanges(from, to).map((change) => ({
+    const [from, to] = [before, after].map((value) => value && parseSpelledJson(`${value}`));
+    const changes = listPathChanges(from, to).map((change) => ({
       ...change,
-      before: change.before === undefined ? undefined : formatJson(change.before as JsonValue),
-      after: change.after === undefined ? undefined : formatJson(change.after as JsonValue),
+      before: change.before === undefined ? undefined : formatSpelledJson(change.before),
+      after: change.after === undefined ? undefined : formatSpelledJson(change.after),
     }));
+    // Two spelled numbers are different objects even if they have the same text.
+    return changes.filter((change) => change.before !== change.after);
   } catch (error) {
     if (error instanceof JsonSyntaxError || error instanceof RangeError) return [];
     throw error;
@@ -34,9 +36,4 @@ export function listDocumentChanges(
 
 export function isDocument(value: Buffer): boolean {
   return isUtf8(value) && /^\s*[[{]/.test(value.toString());
-}
-
-export function formatJson(value: JsonValue): string {
-  // `writeJson` supports big integers, but makes the `&` of a URL unreadable.
-  return typeof value === "string" ? JSON.stringify(value) : writeJson(value);
 }

@@ -4,15 +4,15 @@ import {
   mirrorLayers,
   parseLayers,
 } from "../../api/mirror/index.ts";
-import type { JsonValue } from "../../lib/util/json.ts";
+import { formatSpelledJson, SpelledNumber } from "../../lib/util/encoding/spelled-json.ts";
+import { indentJson } from "../../lib/util/json.ts";
 import { formatPath } from "../../lib/util/path-changes.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
-import { printJson, runWithClient } from "../command-helpers.ts";
+import { runWithClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { formatColumns } from "../table.ts";
-import { formatJson } from "./document-changes.ts";
 import { LAYER_LISTS_FLAG, parseListStyle } from "./tree.ts";
 
 export const kvLayersCommand: Command = {
@@ -26,7 +26,7 @@ export const kvLayersCommand: Command = {
     const isJson = wantsJson(flags);
     await using mirror = await mirrorLayers(client, layers, (merged) => merged, { onError() {} });
     const settings = mirror.value;
-    if (isJson) printJson(buildReport(settings), terminal);
+    if (isJson) terminal.print(indentJson(formatSpelledJson(buildReport(settings))));
     else terminal.print(formatTable(settings));
     for (const layer of layers)
       if (!settings.contents.some((content) => content.layer === layer))
@@ -35,7 +35,7 @@ export const kvLayersCommand: Command = {
   }),
 };
 
-function buildReport(settings: MergedSettings): JsonValue {
+function buildReport(settings: MergedSettings): unknown {
   const values = Array.from(listSettingValues(settings), ({ path, layer, value }) => ({
     Path: path,
     Layer: layer.name,
@@ -48,16 +48,16 @@ function formatTable(settings: MergedSettings): string {
   const rows = Array.from(listSettingValues(settings), ({ path, layer, value }) => [
     formatPath(path) || ".",
     layer.name,
-    formatJson(toJson(value)),
+    formatSpelledJson(toJson(value)),
   ]);
   const header = ["Path", "Layer", "Value"];
   return formatColumns([header, ...rows.map((row) => row.map(escapeToSingleLine))]);
 }
 
 /** Replaces each value of a folder that is not UTF-8 by an object with its bytes. */
-function toJson(value: unknown): JsonValue {
+function toJson(value: unknown): unknown {
   if (Buffer.isBuffer(value)) return { Base64: value.toString("base64") };
   if (Array.isArray(value)) return value.map(toJson);
-  if (typeof value !== "object" || value === null) return value as JsonValue;
+  if (typeof value !== "object" || value === null || value instanceof SpelledNumber) return value;
   return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, toJson(each)]));
 }

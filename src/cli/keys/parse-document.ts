@@ -15,7 +15,7 @@ const SCALAR_TYPES = [
 
 /**
  * Returns YAML or JSON as indented JSON, in the order of the file. Throws `BadRequestError` with the
- * position of a mistake, or of a value that a reader of JSON would not get exactly.
+ * position of a mistake, or of a value that a program would not get as it is written.
  */
 export function parseSettingsDocument(text: string, file: string, options: SourceOptions): string {
   return convertSource(text, file, options, (source) => {
@@ -62,13 +62,25 @@ function formatScalar(source: SourceFile, node: Scalar): string {
   const tag = node.tag?.slice(TAG_PREFIX.length);
   if (tag === "str" || (tag === undefined && node.type !== Scalar.PLAIN))
     return formatText(source, node, text);
+  // A section whose lines are all commented out would remove that section of the lower layers.
+  if (tag === undefined && text === "")
+    source.fail(node, 'the value is missing. Remove its line, or write null, "", [] or {}');
   const candidates = SCALAR_TYPES.filter(([name]) => tag === undefined || name === tag);
   const [type] = candidates.find(([, pattern]) => pattern.test(text)) ?? [];
-  if (type === "null") return "null";
-  if (type === "bool") return text.toLowerCase();
+  if (type === "null" && (text === "~" || text === "")) return "null";
+  if (type === "null" || type === "bool") return formatWord(source, node);
   if (type !== undefined) return formatNumber(source, node, type);
   if (tag === undefined) return formatText(source, node, text);
   return source.fail(node, `JSON cannot hold this value as !!${tag}. Remove the tag to store text`);
+}
+
+function formatWord(source: SourceFile, node: Scalar): string {
+  const text = String(node.value);
+  if (text === text.toLowerCase()) return text;
+  return source.fail(
+    node,
+    "a program would get this word in lower case. Write it so, or quote it to store text",
+  );
 }
 
 function formatText(source: SourceFile, node: unknown, text: string): string {
@@ -90,7 +102,8 @@ function formatNumber(source: SourceFile, node: Scalar, type: "int" | "float"): 
   if (value === 0 && /^[^eE]*[1-9]/.test(text))
     refuse("readers of JSON would round this number to 0");
   if (JSON_NUMBER.test(text)) return text;
-  if (Object.is(value, -0)) return "-0.0";
-  // Without an exponent, a large float would be read as an integer.
-  return Math.abs(value) > Number.MAX_SAFE_INTEGER ? value.toExponential() : String(value);
+  return source.fail(
+    node,
+    "JSON cannot keep the spelling of this number. Write it like 31, 0.5 or -2.0, or quote it to store text",
+  );
 }

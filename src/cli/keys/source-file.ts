@@ -135,6 +135,7 @@ export class SourceFile {
   /** Checks tags and spaces, and resolves all aliases in one pass. */
   #scanNodes(document: Document): void {
     const anchors = new Map<string, unknown>();
+    const anchoredTexts: Scalar[] = [];
     visit(document, {
       Node: (_key, node) => {
         if (node.tag !== undefined && !STANDARD_TAG.test(node.tag))
@@ -143,12 +144,15 @@ export class SourceFile {
           this.fail(node, "a non-breaking space follows : or -. Replace it, or quote the value");
         if (isAlias(node)) this.#aliasTargets.set(node, anchors.get(node.source));
         else if (node.anchor !== undefined) anchors.set(node.anchor, node);
+        if (isScalar(node) && node.anchor !== undefined && node.type === Scalar.PLAIN)
+          anchoredTexts.push(node);
       },
     });
     const used = new Set(this.#aliasTargets.values());
-    for (const node of anchors.values())
-      if (isScalar(node) && !node.value && node.type === Scalar.PLAIN && !used.has(node))
-        this.fail(node, "the anchor has no value. Quote a value that begins with &");
+    // An anchor before unquoted text may be the first word of that text, such as of a password.
+    for (const node of anchoredTexts)
+      if (!used.has(node))
+        this.fail(node, "no alias uses the anchor. Remove it, or quote a value that begins with &");
   }
 
   /** Returns the target of an alias, or else the node itself. */

@@ -12,6 +12,7 @@ import {
   isTemplateList,
   isTemplateMap,
   isTemplateStruct,
+  TemplateFloat,
   type TemplateValue,
 } from "./values.ts";
 
@@ -33,7 +34,7 @@ const INTEGER_VERBS: Readonly<Record<string, { radix: number; prefix: string }>>
   X: { radix: 16, prefix: "0x" },
 };
 
-/** Formats a value like Go's `%v`. */
+/** Formats a value like Go's `%v`. Throws if it is or contains `null`. */
 export function formatTemplateValue(value: TemplateValue): string {
   return typeof value === "string" ? value : formatOperand(value, DEFAULT_DIRECTIVE);
 }
@@ -84,6 +85,7 @@ function describeOperand(value: TemplateValue): string {
 function formatOperand(value: TemplateValue, directive: Directive): string {
   const { verb } = directive;
   if (verb === "T") return pad(value === undefined ? "<nil>" : getGoTypeName(value), directive);
+  if (value === null) throw new Error("the value is null. Test it with if, or give it a default");
   const formatMember = (member: TemplateValue): string =>
     member === undefined ? "<nil>" : formatOperand(member, directive);
   const formatEntry = (entry: readonly TemplateValue[]): string =>
@@ -104,8 +106,14 @@ function formatScalar(value: TemplateValue, directive: Directive): string | unde
   if (typeof value === "boolean") return "tv".includes(verb) ? String(value) : undefined;
   if (typeof value === "string") return formatString(value, directive);
   if (isTemplateInteger(value)) return formatInteger(BigInt(value), directive);
+  const number = Number(getNumericValue(value));
+  const spelling = value instanceof TemplateFloat ? value.spelling : undefined;
+  // JSON has one type of number, so its `3.0` is also an integer.
+  if (spelling !== undefined && verb !== "v" && verb in INTEGER_VERBS && Number.isInteger(number))
+    return formatInteger(BigInt(number), directive);
   if (!"veEfFgG".includes(verb)) return undefined;
-  const text = formatGoFloat(Number(getNumericValue(value)), verb, precision);
+  const isDefault = verb === "v" && precision === undefined;
+  const text = (isDefault && spelling) || formatGoFloat(number, verb, precision);
   return /^[-+]/.test(text)
     ? addSign(text.charAt(0), text.slice(1), directive)
     : addSign("", text, directive);

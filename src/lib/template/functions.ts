@@ -4,6 +4,7 @@ import { formatTemplateValue, sprint, sprintf } from "./format.ts";
 import {
   getGoTypeName,
   getNumericValue,
+  isNil,
   isTemplateInteger,
   isTemplateList,
   isTemplateMap,
@@ -72,9 +73,7 @@ function indexInto(from: TemplateValue, key: TemplateValue): TemplateValue {
     return from.get(String(key)) ?? (from instanceof ZeroValueMap ? from.zero : "");
   if (typeof from !== "string" && !isTemplateList(from))
     throw new Error(
-      from === undefined
-        ? "index of untyped nil"
-        : `can't index item of type ${getGoTypeName(from)}`,
+      isNil(from) ? "index of untyped nil" : `can't index item of type ${getGoTypeName(from)}`,
     );
   const items = typeof from === "string" ? toTemplateBytes(from) : from;
   return items[requireIndex(key, items.length - 1)];
@@ -98,7 +97,7 @@ function requireIndex(index: TemplateValue, max: number): number {
 }
 
 function isEqual(one: TemplateValue, other: TemplateValue): boolean {
-  return one === undefined || other === undefined ? one === other : compare(one, other) === 0;
+  return isNil(one) || isNil(other) ? isNil(one) && isNil(other) : compare(one, other) === 0;
 }
 
 function compare(one: TemplateValue, other: TemplateValue): number {

@@ -17,6 +17,7 @@ import {
 import {
   getGoTypeName,
   getSortedEntries,
+  isNil,
   isTemplateInteger,
   isTemplateList,
   isTemplateMap,
@@ -108,7 +109,7 @@ class TemplateEvaluator {
       case "print": {
         const value = this.#pipe(node.pipe, dot);
         if (node.pipe.variables.length > 0) return "";
-        return this.#charge(formatTemplateValue(value ?? "<no value>"));
+        return this.#charge(formatResult(value, node.pipe));
       }
       case "if":
       case "with": {
@@ -268,9 +269,19 @@ class TemplateEvaluator {
   }
 }
 
+function formatResult(value: TemplateValue, pipe: TemplatePipeline): string {
+  try {
+    return value === undefined ? "<no value>" : formatTemplateValue(value);
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    throw new EvaluationError(error.message, getFirstOperand(pipe));
+  }
+}
+
 /** Lists can have methods too, like Go's named slice types. */
 function findMethod(value: TemplateValue, name: string): TemplateFunction | undefined {
-  return typeof value === "object" && METHODS in value ? value[METHODS]?.get(name) : undefined;
+  const hasMethods = typeof value === "object" && value !== null && METHODS in value;
+  return hasMethods ? value[METHODS]?.get(name) : undefined;
 }
 
 function getField(value: TemplateValue, name: string, operand: SourceSpan): TemplateValue {
@@ -281,7 +292,7 @@ function getField(value: TemplateValue, name: string, operand: SourceSpan): Temp
   }
   if (isTemplateStruct(value) && Object.hasOwn(value, name)) return value[name];
   throw new EvaluationError(
-    value === undefined
+    isNil(value)
       ? `nil data; no entry for key ${JSON.stringify(name)}`
       : `can't evaluate field ${name} in type ${getGoTypeName(value)}`,
     operand,
@@ -295,7 +306,7 @@ function* listRangeEntries(
   if (isTemplateList(value)) yield* value.entries();
   else if (isTemplateMap(value)) yield* getSortedEntries(value);
   else if (isTemplateInteger(value)) for (let at = 0; at < value; at++) yield [at, at];
-  else if (value !== undefined)
+  else if (!isNil(value))
     throw new EvaluationError(
       `range can't iterate over a value of type ${getGoTypeName(value)}`,
       getFirstOperand(pipe),

@@ -3,9 +3,11 @@ export type TemplateFunction = (...args: readonly TemplateValue[]) => TemplateVa
 
 /**
  * A template value. Go maps are represented as `Map`, structs as objects, and nil as `undefined`.
+ * `null` is a nil that is an error to print, instead of giving `<no value>` or `<nil>`.
  */
 export type TemplateValue =
   | undefined
+  | null
   | boolean
   | number
   | bigint
@@ -28,9 +30,12 @@ export const METHODS: unique symbol = Symbol("methods");
 /** A `float64`. Go prints and divides it unlike an integer, even if its value is whole. */
 export class TemplateFloat {
   readonly value: number;
+  /** Replaces the default format. It is a number in JSON's syntax. */
+  readonly spelling: string | undefined;
 
-  constructor(value: number) {
+  constructor(value: number, spelling?: string) {
     this.value = value;
+    this.spelling = spelling;
   }
 }
 
@@ -49,6 +54,10 @@ export class ZeroValueMap extends Map<string, TemplateValue> {
 /** A map whose keys are integers, which it stores in decimal. */
 export class IntegerKeyMap extends ZeroValueMap {}
 
+export function isNil(value: TemplateValue): value is undefined | null {
+  return value === undefined || value === null;
+}
+
 export function isTemplateList(value: TemplateValue): value is readonly TemplateValue[] {
   return Array.isArray(value);
 }
@@ -58,7 +67,7 @@ export function isTemplateMap(value: TemplateValue): value is TemplateMap {
 }
 
 export function isTemplateStruct(value: TemplateValue): value is TemplateStruct {
-  if (typeof value !== "object" || value instanceof TemplateFloat) return false;
+  if (typeof value !== "object" || value === null || value instanceof TemplateFloat) return false;
   return !isTemplateList(value) && !isTemplateMap(value);
 }
 
@@ -77,7 +86,7 @@ export function isTruthy(value: TemplateValue): boolean {
   if (isTemplateList(value)) return value.length > 0;
   if (isTemplateMap(value)) return value.size > 0;
   if (value instanceof TemplateFloat) return value.value !== 0;
-  return typeof value === "object" || Boolean(value);
+  return Boolean(value);
 }
 
 /** Returns a map's entries in the order in which Go prints and iterates over them. */
@@ -89,7 +98,7 @@ export function getSortedEntries(map: TemplateMap): readonly [string | number, T
 }
 
 export function getGoTypeName(value: TemplateValue): string {
-  if (value === undefined) return "nil";
+  if (isNil(value)) return "nil";
   if (typeof value === "string") return "string";
   if (typeof value === "boolean") return "bool";
   if (isTemplateInteger(value)) return "int";

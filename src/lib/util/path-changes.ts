@@ -35,8 +35,10 @@ function* compareMembers(before: unknown, after: unknown, parent: string): Gener
   }
 }
 
+/** An instance of a class counts as one value. */
 function isCollection(value: unknown): value is object {
-  return typeof value === "object" && value !== null;
+  if (typeof value !== "object" || value === null) return false;
+  return Array.isArray(value) || [null, Object.prototype].includes(Object.getPrototypeOf(value));
 }
 
 /** Returns the members of an object or an array, by the part that each adds to a path. */

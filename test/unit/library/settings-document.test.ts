@@ -101,7 +101,7 @@ describe("settings in one document [slow]", () => {
   });
 
   for (const yaml of [
-    "a: [0x1F, 0o17, +5, .5, 5., -.0, 1E3, 1.10, +1e20, 1_000, 12:30, True, NULL, ~, yes]\nb:",
+    "a: [-0.0, 1E3, 1.10, 1e+20, 1_000, 12:30, true, null, ~, yes]\nb: &unused {c: &d 'e'}",
     "a: [!!str 1, !!int '2', !!float 3.5, !!bool 'true', !!null '']",
     "at: 2027-01-04T10:00:00Z\n404: a\ntrue: b\n__proto__: {c: 1}",
     "base: &base {a: 1, b: 2}\ncopy: {<<: *base, b: 3}\n'<<': 4",
@@ -128,6 +128,15 @@ describe("settings in one document [slow]", () => {
     ['{"a": 1e999}', /number 1e999/],
     ["a: 1e-999", /to 0/],
     ["mode: 0644", /leading zero/],
+    ...["0x1F", "0o17", "+5", ".5", "5.", "-.0", "+1e20", "01.5"].map(
+      (number) => [`a: ${number}`, /column 4.*spelling of this number/] as const,
+    ),
+    ["a: True", /lower case/],
+    ["a: [NULL]", /lower case/],
+    ["db:\n  # host: a\nport: 1", /line 1.*value is missing/],
+    ["a:\n- 1\n-", /line 3.*value is missing/],
+    ["a: &x9 k2", /no alias uses the anchor/],
+    ["a: &x k2\nb: &x 1\nc: *x", /line 1.*no alias uses the anchor/],
     ["a: !!binary /w==", /!!binary/],
     ["a: !!timestamp 2027-01-04", /!!timestamp/],
     ["a: &a [*a]", /its own parent|repeat too much/],

@@ -1,5 +1,6 @@
 // Reads settings that are one JSON value, as `kv apply -document` stores them.
-import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
+import { JsonSyntaxError } from "../../../lib/util/encoding/json-parse.ts";
+import { parseSpelledJson } from "../../../lib/util/encoding/spelled-json.ts";
 import { decodeText, formatLineAndColumn } from "../../../lib/util/encoding/text-file.ts";
 import { FileError } from "../../../lib/util/file-error.ts";
 import type { KvPair } from "../../client/index.ts";
@@ -28,9 +29,7 @@ function parseDocument({ key, value }: KvPair): unknown {
   let text = "";
   try {
     text = decodeText(value, "the value");
-    // Unlike `JSON.parse`, this parser does not round an integer. It returns objects without a
-    // prototype, which `structuredClone` turns into plain objects.
-    return structuredClone(parseSingleJsonValue(text));
+    return parseSpelledJson(text);
   } catch (error) {
     if (error instanceof FileError) throw createSettingsError(`${key}: ${error.message}`);
     if (error instanceof RangeError)

@@ -1,4 +1,5 @@
 // Merges layers of settings. Objects merge, and every other value replaces the one below it.
+import { SpelledNumber } from "../../../lib/util/encoding/spelled-json.ts";
 import type { KeySnapshot } from "../key-snapshot.ts";
 import { readDocument } from "./document.ts";
 import { readFolder } from "./folder.ts";
@@ -16,7 +17,10 @@ interface LayerContent {
 }
 
 export interface MergedSettings {
-  /** An object, unless the only layer is a document with another JSON value. */
+  /**
+   * An object, unless the only layer is a document with another JSON value. It can contain
+   * `SpelledNumber`s, and a folder's `Buffer`s.
+   */
   readonly value: unknown;
   /** The layers that exist, lowest first. */
   readonly contents: readonly LayerContent[];
@@ -108,5 +112,5 @@ function decidesPath(root: unknown, path: readonly string[]): boolean {
 
 function isMapping(value: unknown): value is Mapping {
   if (typeof value !== "object" || value === null) return false;
-  return !Array.isArray(value) && !Buffer.isBuffer(value);
+  return !Array.isArray(value) && !Buffer.isBuffer(value) && !(value instanceof SpelledNumber);
 }

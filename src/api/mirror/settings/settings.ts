@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
+import { dropSpelling } from "../../../lib/util/encoding/spelled-json.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { LIST_STYLES, type ListStyle, toFolderPrefix } from "../../../lib/util/nest-keys.ts";
 import { type Client, type KvPair, rejectUnknownFields } from "../../client/index.ts";
@@ -131,7 +132,7 @@ async function applySchema<T>(
   layers: readonly Layer[],
   settings: MergedSettings,
 ): Promise<T> {
-  const result = await runSchema(schema, settings.value as SettingsDocument);
+  const result = await runSchema(schema, dropSpelling(settings.value) as SettingsDocument);
   if (!("issues" in result)) return result.value;
   const reasons = result.issues.map(({ path, message }) => {
     const origin = path.length > 0 ? findOrigin(settings, path) : undefined;

@@ -2,6 +2,7 @@
 // value may be a secret.
 import {
   getGoTypeName,
+  isNil,
   isTemplateInteger,
   isTemplateList,
   isTemplateMap,
@@ -46,7 +47,7 @@ export function toInteger(value: TemplateValue): number {
 }
 
 export function toList(value: TemplateValue): readonly TemplateValue[] {
-  if (value === undefined || isTemplateList(value)) return value ?? [];
+  if (isNil(value) || isTemplateList(value)) return value ?? [];
   throw createTypeError("a list", value);
 }
 

@@ -2,6 +2,7 @@ import { sprintf } from "../../../lib/template/format.ts";
 import {
   getSortedEntries,
   IntegerKeyMap,
+  isNil,
   isTemplateList,
   isTemplateMap,
   isTemplateStruct,
@@ -174,7 +175,7 @@ function merge(
   for (const [key, value] of source) {
     const old = target.get(key);
     if (isTemplateMap(old) && isTemplateMap(value)) merge(toWritableMap(old), value, overrides);
-    else if (overrides || (!isTruthy(old) && value !== undefined)) target.set(key, value);
+    else if (overrides || (!isTruthy(old) && !isNil(value))) target.set(key, value);
   }
   return target;
 }

@@ -1,6 +1,7 @@
 import { joinWithLengthLimit } from "../../../lib/template/budget.ts";
 import {
   getNumericValue,
+  isNil,
   isTemplateList,
   isTemplateMap,
   isTemplateStruct,
@@ -48,12 +49,13 @@ function fromJson(value: JsonValue | undefined): TemplateValue {
 
 /** Writes compact JSON. The keys of a map are sorted, and the fields of a struct keep their order. */
 function write(value: TemplateValue): string {
-  if (value === undefined || value instanceof NilMap) return "null";
+  if (isNil(value) || value instanceof NilMap) return "null";
   if (typeof value === "string") return quote(value);
   if (typeof value === "boolean") return String(value);
   if (isTemplateList(value)) return `[${joinWithLengthLimit(value, ",", write)}]`;
   if (isTemplateMap(value)) return writeObject([...value].sort(([a], [b]) => (a < b ? -1 : 1)));
   if (isTemplateStruct(value)) return writeObject(Object.entries(value));
+  if (value instanceof TemplateFloat && value.spelling !== undefined) return value.spelling;
   const number = getNumericValue(value);
   if (!Number.isFinite(Number(number))) throw new Error("JSON has no infinite or invalid numbers");
   return String(number);

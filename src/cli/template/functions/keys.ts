@@ -2,6 +2,7 @@ import type { KvPair } from "../../../api/client/index.ts";
 import { mergeLayers, parseLayers, selectLayerKeys } from "../../../api/mirror/index.ts";
 import { fromTemplateBytes } from "../../../lib/template/bytes.ts";
 import { TemplateFloat, type TemplateValue } from "../../../lib/template/values.ts";
+import { SpelledNumber } from "../../../lib/util/encoding/spelled-json.ts";
 import type { Rendering } from "../inputs/rendering.ts";
 import { define, type FunctionTable, toText } from "./arguments.ts";
 import { toSmallestInteger } from "./numbers.ts";
@@ -82,13 +83,15 @@ function toKeyPair(entry: KvPair, prefix: string) {
   };
 }
 
-/** Converts merged settings. Unlike in `parseJSON`, integers stay, and a missing field is an error. */
+/**
+ * Converts merged settings. Unlike in `parseJSON`, a number prints as it is spelled, and it is an
+ * error to read a missing field or to print `null`.
+ */
 function fromSettings(value: unknown): TemplateValue {
   if (Array.isArray(value)) return value.map(fromSettings);
   if (Buffer.isBuffer(value)) return fromTemplateBytes(value);
-  if (typeof value === "number") return Number.isInteger(value) ? value : new TemplateFloat(value);
-  if (typeof value === "string" || typeof value === "boolean" || typeof value === "bigint")
-    return value;
-  if (typeof value !== "object" || value === null) return undefined;
+  if (value instanceof SpelledNumber) return new TemplateFloat(Number(value.text), value.text);
+  // The cast is safe because the remaining scalars are those of JSON.
+  if (typeof value !== "object" || value === null) return value as TemplateValue;
   return new Map(Object.entries(value).map(([name, member]) => [name, fromSettings(member)]));
 }

@@ -3,6 +3,7 @@ import { joinWithLengthLimit } from "../../../lib/template/budget.ts";
 import { formatTemplateValue, sprintf } from "../../../lib/template/format.ts";
 import {
   getNumericValue,
+  isNil,
   isTruthy,
   type TemplateMap,
   type TemplateValue,
@@ -66,7 +67,7 @@ export const SPRIG_FUNCTIONS: FunctionTable = {
 
 /** Formats the items that are not nil. */
 function toStrings(list: readonly TemplateValue[]): string[] {
-  return list.filter((item) => item !== undefined).map(formatTemplateValue);
+  return list.filter((item) => !isNil(item)).map(formatTemplateValue);
 }
 
 function joinStrings(
@@ -91,7 +92,9 @@ function convertToInteger(value: TemplateValue): number | bigint {
 }
 
 function removeDuplicates(list: readonly TemplateValue[]): readonly TemplateValue[] {
-  return [...new Map(list.map((item) => [sprintf("%[1]T %[1]q", [item]), item])).values()];
+  return [
+    ...new Map(list.map((item) => [sprintf("%[1]T %[1]q", [item ?? undefined]), item])).values(),
+  ];
 }
 
 function createDictionary(...keysAndValues: readonly TemplateValue[]): TemplateMap {

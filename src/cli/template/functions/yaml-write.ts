@@ -4,6 +4,7 @@ import { joinWithLengthLimit } from "../../../lib/template/budget.ts";
 import { toTemplateBytes } from "../../../lib/template/bytes.ts";
 import { formatTemplateValue, sprintf } from "../../../lib/template/format.ts";
 import {
+  isNil,
   isTemplateList,
   isTemplateMap,
   isTemplateStruct,
@@ -81,7 +82,7 @@ function compareKeys(one: string, other: string): number {
 
 /** Writes a scalar, or an empty list or map. */
 function writeInline(value: TemplateValue, place: Place): string {
-  if (value === undefined) return "null";
+  if (isNil(value)) return "null";
   if (isTemplateList(value)) return "[]";
   if (isTemplateMap(value) || isTemplateStruct(value)) return "{}";
   const text = formatTemplateValue(value);

@@ -35,9 +35,14 @@ export function* parseJsonInSteps(text: string): Generator<void, JsonValue> {
   return yield* parser.valueInSteps(0);
 }
 
+/** Converts the text of a number that has a fraction or an exponent, or is `-0`. */
+type FloatReader = (literal: string) => object;
+
 /** Parses text that contains exactly one JSON value, like Go's `json.Unmarshal`. */
-export function parseSingleJsonValue(text: string): JsonValue {
-  const parser = new Parser(text);
+export function parseSingleJsonValue(text: string): JsonValue;
+export function parseSingleJsonValue(text: string, readFloat: FloatReader): unknown;
+export function parseSingleJsonValue(text: string, readFloat?: FloatReader): unknown {
+  const parser = new Parser(text, readFloat);
   if (parser.atEnd()) throw new JsonSyntaxError("unexpected end of JSON input");
   const value = parser.value(VALUE_CONTEXT, 0);
   if (!parser.atEnd()) throw parser.unexpected("after top-level value");
@@ -87,11 +92,13 @@ const NUMBER_START = /[-0-9]/;
 
 class Parser {
   readonly #text: string;
+  readonly #readFloat: FloatReader | undefined;
   #at = 0;
   #stepEnd = STEP_LENGTH;
 
-  constructor(text: string) {
+  constructor(text: string, readFloat?: FloatReader) {
     this.#text = text;
+    this.#readFloat = readFloat;
   }
 
   /** Skips whitespace and reports whether the input is exhausted. */
@@ -251,7 +258,7 @@ class Parser {
     return decoded;
   }
 
-  #number(): number | bigint {
+  #number(): JsonValue {
     const start = this.#at;
     let isInteger = true;
     if (this.#text[this.#at] === "-") this.#at++;
@@ -276,6 +283,9 @@ class Parser {
       throw new JsonSyntaxError(
         `json: cannot unmarshal number ${literal.slice(0, 100)} into Go value of type float64`,
       );
+    // The cast is safe because the caller that passes a reader gets its result as `unknown`.
+    if (this.#readFloat !== undefined && (!isInteger || literal === "-0"))
+      return this.#readFloat(literal) as JsonValue;
     return isInteger && !Number.isSafeInteger(value) ? BigInt(literal) : value;
   }
 

@@ -2,6 +2,8 @@ import { randomUUID } from "node:crypto";
 import type { Stats } from "node:fs";
 import {
   chmod,
+  type FileHandle,
+  link,
   mkdir,
   mkdtemp,
   open,
@@ -24,6 +26,10 @@ import { FileError, toFileError } from "../lib/util/file-error.ts";
 
 const PRIVATE_MODE = 0o600;
 const PERMISSION_BITS = 0o7777;
+const ACCESS_BITS = 0o777;
+const GROUP_BITS = 0o070;
+/** Tells `chown` to leave the user or the group as it is. */
+const SAME_ID = -1;
 
 /**
  * Replaces a file only once `write` has succeeded. Writes directly to a device or a pipe, and
@@ -91,44 +97,68 @@ export async function removeStateFolder(path: string): Promise<void> {
 /** A complete file beside its destination. Disposal removes it unless it has been swapped in. */
 export interface StagedFile extends AsyncDisposable {
   readonly path: string;
+  /** What the user may not expect of the new file's access. */
+  readonly surprise: "private" | "other-owner" | undefined;
   /** Returns the content that the file will replace, which is empty for a new file. */
   readPrevious(): Promise<Buffer>;
   swap(): Promise<void>;
 }
 
+/** How to write a file. A mode or an owner that is not set is that of the current file. */
+export interface FileOptions {
+  readonly mode?: number | undefined;
+  readonly uid?: number | undefined;
+  readonly gid?: number | undefined;
+  /** Whether the previous version stays as `NAME.bak`. */
+  readonly keepsBackup?: boolean;
+  /** Whether a missing folder is an error. By default, it is created. */
+  readonly needsFolder?: boolean;
+}
+
 /**
- * Writes the next version of a file, with the owner and, unless `mode` is set, the mode of the
- * current one. Returns `undefined` if the file already has that content. Rejects with `FileError`.
+ * Writes the next version of a file. Returns `undefined` if the file already has that content and
+ * owner. Rejects with `FileError`.
  */
 export async function stageFile(
   destination: string,
   content: Buffer,
-  mode: number | undefined,
+  options: FileOptions,
 ): Promise<StagedFile | undefined> {
   return withFileErrors(destination, async () => {
+    const { mode, uid, gid } = options;
     const target = await followLinks(destination);
     const old = await stat(target).catch(ignoreMissing);
     if (old?.isFile() === false) throw new FileError(`${destination} is not a regular file`);
-    const oldMode = old === undefined ? undefined : old.mode & PERMISSION_BITS;
-    if (old?.size === content.length && content.equals(await readFile(target))) {
-      if (mode !== undefined && mode !== oldMode) await chmod(target, mode);
+    const hasOwner = (uid ?? old?.uid) === old?.uid && (gid ?? old?.gid) === old?.gid;
+    if (hasOwner && old?.size === content.length && content.equals(await readFile(target))) {
+      if (mode !== undefined && mode !== (old.mode & PERMISSION_BITS)) await chmod(target, mode);
       return undefined;
     }
-    await mkdir(dirname(target), { recursive: true });
+    if (!options.needsFolder) await mkdir(dirname(target), { recursive: true });
     // The dot hides it from patterns such as `conf.d/*`, and some checks need its extension.
     const path = join(dirname(target), `.${randomUUID().slice(0, 8)}.${basename(target)}`);
     const remove = (): Promise<void> => rm(path, { force: true });
-    try {
-      await writeCopy(path, content, mode ?? oldMode ?? PRIVATE_MODE, old);
-    } catch (error) {
+    const surprise = await writeCopy(path, content, options, old).catch(async (error: unknown) => {
       await remove();
       throw error;
-    }
-    const swap = (): Promise<void> => withFileErrors(destination, () => replaceFile(path, target));
+    });
+    const swap = (): Promise<void> =>
+      withFileErrors(destination, async () => {
+        if (options.keepsBackup && old !== undefined) await saveBackup(target);
+        await replaceFile(path, target);
+      });
     const readPrevious = (): Promise<Buffer> =>
       withFileErrors(destination, async () => (old ? readFile(target) : Buffer.alloc(0)));
-    return { path, readPrevious, swap, [Symbol.asyncDispose]: remove };
+    return { path, surprise, readPrevious, swap, [Symbol.asyncDispose]: remove };
   });
+}
+
+/** A hard link keeps the mode and the owner, but Linux allows none to another user's file. */
+async function saveBackup(target: string): Promise<void> {
+  const backup = `${target}.bak`;
+  await rm(backup, { force: true });
+  if (!(await isPermitted(link(target, backup))))
+    await writeFile(backup, await readFile(target), { flag: "wx", mode: PRIVATE_MODE });
 }
 
 async function replaceFile(copy: string, target: string): Promise<void> {
@@ -151,19 +181,50 @@ async function followLinks(path: string): Promise<string> {
 async function writeCopy(
   path: string,
   content: Buffer,
-  mode: number,
+  options: FileOptions,
   old: Stats | undefined,
-): Promise<void> {
+): Promise<StagedFile["surprise"]> {
   const file = await open(path, "wx", PRIVATE_MODE);
   try {
     await file.writeFile(content);
-    const own = await file.stat();
-    if (old !== undefined && (own.uid !== old.uid || own.gid !== old.gid))
-      await file.chown(old.uid, old.gid);
-    await file.chmod(mode);
+    const surprise = await setAccess(file, options, old);
     await file.sync();
+    return surprise;
   } finally {
     await file.close();
+  }
+}
+
+async function setAccess(
+  file: FileHandle,
+  { mode, uid, gid }: FileOptions,
+  old: Stats | undefined,
+): Promise<StagedFile["surprise"]> {
+  if (uid !== undefined || gid !== undefined) await file.chown(uid ?? SAME_ID, gid ?? SAME_ID);
+  if (old === undefined) {
+    await file.chmod(mode ?? PRIVATE_MODE);
+    return mode === undefined ? "private" : undefined;
+  }
+  const own = await file.stat();
+  const hasUser =
+    uid !== undefined || own.uid === old.uid || (await isPermitted(file.chown(old.uid, SAME_ID)));
+  const hasGroup =
+    gid !== undefined || own.gid === old.gid || (await isPermitted(file.chown(SAME_ID, old.gid)));
+  // Another group must get no more than its members had as other users.
+  const groupBits = old.mode & GROUP_BITS & (hasGroup ? GROUP_BITS : old.mode << 3);
+  const keptBits = (hasUser && hasGroup ? PERMISSION_BITS : ACCESS_BITS) & ~GROUP_BITS;
+  await file.chmod(mode ?? (old.mode & keptBits) | groupBits);
+  return hasUser && hasGroup ? undefined : "other-owner";
+}
+
+async function isPermitted(call: Promise<void>): Promise<boolean> {
+  try {
+    await call;
+    return true;
+  } catch (error) {
+    // A user namespace reports an ID that it does not map as invalid.
+    if (!["EPERM", "EINVAL"].includes(getSystemErrorCode(error))) throw error;
+    return false;
   }
 }
 

@@ -9,8 +9,10 @@ import { describe, it } from "node:test";
 import { loadTlsOptions } from "../../src/cli/api-flags.ts";
 import { readAclFiles } from "../../src/cli/consul/acl/apply/read-files.ts";
 import { readContexts } from "../../src/cli/context/store.ts";
+import { FlagSet } from "../../src/cli/flags.ts";
 import { readTextFile } from "../../src/cli/input.ts";
 import { loadTemplate } from "../../src/cli/template/source.ts";
+import { loadSettings } from "../../src/cli/tool-config/load.ts";
 import { readKeyringFile } from "../../src/cluster/gossip/keyring.ts";
 import { readMasterKeys } from "../../src/cluster/storage/encryption/master-key.ts";
 import { readPeersFile } from "../../src/cluster/storage/peers-file.ts";
@@ -128,7 +130,27 @@ const READERS: readonly Reader[] = [
     source: "src/cli/template/source.ts",
     what: "a template",
     text: 'café {{ key "a" }}',
-    read: (content) => loadTemplate(save("a.ctmpl", content)),
+    read: (content) =>
+      loadTemplate({
+        name: save("a.ctmpl", content),
+        text: undefined,
+        delimiters: { left: "{{", right: "}}" },
+        requiresKeys: false,
+        deniedFunctions: [],
+        hasSandbox: false,
+      }),
+  },
+  {
+    source: "src/cli/tool-config/load.ts",
+    what: "a configuration file of consul-template",
+    text: 'pid_file = "café"\n',
+    read: async (content) => {
+      const flags = new FlagSet({
+        values: new Map([["config", [save("a.hcl", content)]]]),
+        rest: [],
+      });
+      return (await loadSettings("template", flags, {})).get("pid_file");
+    },
   },
   {
     source: "src/cli/consul/acl/apply/read-files.ts",

@@ -47,10 +47,9 @@ export function buildVariables(settings: MergedSettings, options: NamingOptions)
         setting,
         `it gives ${name}, as does ${formatLocation(other.layer, other.path)}. Rename one`,
       );
-    const bytes = Buffer.byteLength(`${name}=${text}\0`);
-    totalBytes += bytes;
-    if (bytes > MAX_VARIABLE_BYTES)
-      refuse(setting, `a variable can have at most ${MAX_VARIABLE_BYTES / 1024} KiB`);
+    const problem = describeUnusableValue(name, text);
+    if (problem !== undefined) refuse(setting, problem);
+    totalBytes += countBytes(name, text);
     if (totalBytes > MAX_TOTAL_BYTES)
       throw createSettingsError(`the variables take more than ${MAX_TOTAL_BYTES / 1024} KiB`);
     sources.set(name, setting);
@@ -65,6 +64,23 @@ export function listChangedNames(before: Variables, after: Variables): readonly 
   return [...names].filter((name) => before.get(name) !== after.get(name));
 }
 
+/** Returns why no program could start with a variable, or `undefined`. */
+export function describeUnusableValue(name: string, text: string): string | undefined {
+  if (text.includes("\0")) return "a variable cannot contain a NUL byte";
+  if (countBytes(name, text) <= MAX_VARIABLE_BYTES) return undefined;
+  return `a variable can have at most ${MAX_VARIABLE_BYTES / 1024} KiB`;
+}
+
+/** Returns why a writer of the settings must not set a variable, or `undefined`. */
+export function describeCodeVariable(name: string): string | undefined {
+  if (!CODE_VARIABLES.has(name)) return undefined;
+  return `it would set ${name}, which selects the code to run`;
+}
+
+function countBytes(name: string, text: string): number {
+  return Buffer.byteLength(`${name}=${text}\0`);
+}
+
 function createName(setting: SettingValue, { prefix, inherited, allowed }: NamingOptions): string {
   if (setting.path.length === 0) refuse(setting, "a layer must be a JSON object");
   const words = setting.path.join("_").replace(/[^A-Za-z0-9]/g, "_");
@@ -76,8 +92,8 @@ function createName(setting: SettingValue, { prefix, inherited, allowed }: Namin
   const advice = `Rename it, add -prefix, or accept that with -allow=${name}`;
   if (inherited[name] !== undefined)
     refuse(setting, `it would replace the inherited variable ${name}. ${advice}`);
-  if (CODE_VARIABLES.has(name))
-    refuse(setting, `it would set ${name}, which selects the code to run. ${advice}`);
+  const danger = describeCodeVariable(name);
+  if (danger !== undefined) refuse(setting, `${danger}. ${advice}`);
   return name;
 }
 
@@ -85,8 +101,7 @@ function createName(setting: SettingValue, { prefix, inherited, allowed }: Namin
 function formatValue(setting: SettingValue): string | undefined {
   const { value } = setting;
   if (hasBytes(value)) refuse(setting, "a variable must be UTF-8 text");
-  if (typeof value === "string")
-    return value.includes("\0") ? refuse(setting, "a variable cannot contain a NUL byte") : value;
+  if (typeof value === "string") return value;
   const json = formatSpelledJson(value);
   return json === "null" || json === "{}" ? undefined : json;
 }

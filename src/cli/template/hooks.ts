@@ -1,11 +1,18 @@
-// Runs the user's check and reload commands. They come from the command line alone, so that no value
-// passes through a shell.
+// Runs the user's check and reload commands. They come from options and configuration files alone,
+// so that no value passes through a shell.
 import type { Environment } from "../../api/client/index.ts";
 import { Timer } from "../../lib/platform/dial/index.ts";
 import { startChildProcess } from "../child.ts";
 
-const TIMEOUT_MS = 30_000;
+export const DEFAULT_HOOK_TIMEOUT_MS = 30_000;
 const MAX_OUTPUT_BYTES = 4_096;
+
+export interface Hook {
+  /** The executable and its arguments. */
+  readonly words: readonly string[];
+  readonly env: Environment;
+  readonly timeoutMs: number;
+}
 
 export interface HookContext {
   readonly env: Environment;
@@ -20,17 +27,16 @@ interface CheckedFile {
   readonly hideValues: (output: string) => Promise<string>;
 }
 
-/** Runs a command in `/bin/sh`. Returns why it has failed, or `undefined` if it has succeeded. */
+/** Runs a command. Returns why it has failed, or `undefined` if it has succeeded. */
 export async function runHook(
-  command: string,
-  { env, signal }: HookContext,
+  { words, env, timeoutMs }: Hook,
+  signal: AbortSignal,
   onOutput?: (chunk: Buffer) => void,
 ): Promise<string | undefined> {
   if (signal.aborted) return "interrupted";
-  const words = ["/bin/sh", "-c", command];
   const child = startChildProcess({ words, shell: false, env, input: "none", onOutput });
   let hasTimedOut = false;
-  using _deadline = new Timer(TIMEOUT_MS, () => {
+  using _deadline = new Timer(timeoutMs, () => {
     hasTimedOut = true;
     child.kill("SIGKILL");
   });
@@ -39,7 +45,7 @@ export async function runHook(
   const result = await child.ended;
   signal.removeEventListener("abort", stop);
   if (result.kind === "done") return undefined;
-  return hasTimedOut ? `no result after ${TIMEOUT_MS / 1000}s` : result.reason;
+  return hasTimedOut ? `no result after ${timeoutMs / 1000}s` : result.reason;
 }
 
 /** Checks a new file. Returns why it was rejected, with the check's output but without values. */
@@ -50,7 +56,8 @@ export async function runCheck(
 ): Promise<string | undefined> {
   const env = { ...context.env, KVORUM_FILE: file.path, KVORUM_DESTINATION: file.destination };
   let output = Buffer.alloc(0);
-  const reason = await runHook(command, { ...context, env }, (chunk) => {
+  const hook = { words: ["/bin/sh", "-c", command], env, timeoutMs: DEFAULT_HOOK_TIMEOUT_MS };
+  const reason = await runHook(hook, context.signal, (chunk) => {
     if (output.length < MAX_OUTPUT_BYTES)
       output = Buffer.concat([output, chunk]).subarray(0, MAX_OUTPUT_BYTES);
   });

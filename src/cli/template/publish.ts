@@ -9,9 +9,15 @@ import {
   stageFile,
   writeStateFile,
 } from "../output-file.ts";
-import { type HookContext, runCheck, runHook } from "./hooks.ts";
+import { type Hook, type HookContext, runCheck, runHook } from "./hooks.ts";
 import { createMask, type Mask } from "./mask.ts";
 import type { TemplateOptions, TemplateSpec } from "./options.ts";
+
+const NOTES = {
+  private:
+    " with mode 0600, so only its owner can read it. For other readers, use chmod, -mode=0644 or perms",
+  "other-owner": " with a new owner or group, because this user may not keep the previous one",
+} as const;
 
 export interface RenderedFile {
   readonly spec: TemplateSpec;
@@ -21,7 +27,8 @@ export interface RenderedFile {
 
 interface PublishContext extends HookContext {
   readonly options: TemplateOptions;
-  readonly logInfo: (message: string) => void;
+  /** Receives a line for the log after each swap. */
+  readonly onReplaced: (message: string) => void;
 }
 
 /**
@@ -32,12 +39,12 @@ export async function replaceFiles(
   files: readonly RenderedFile[],
   context: PublishContext,
 ): Promise<string | undefined> {
-  const { mode, allowsEmpty } = context.options;
+  const { allowsEmpty } = context.options;
   const changes = new Map<TemplateSpec, StagedFile>();
   try {
     for (const { spec, content } of files) {
       const { destination } = spec;
-      const staged = await stageFile(destination, content, mode);
+      const staged = await stageFile(destination, content, spec.file);
       if (staged === undefined) continue;
       changes.set(spec, staged);
       if (!allowsEmpty && isBlank(content) && !isBlank(await staged.readPrevious()))
@@ -49,7 +56,7 @@ export async function replaceFiles(
       if (command !== undefined) await writeStateFile(getMarkPath(destination), []);
     for (const [{ destination }, staged] of changes) {
       await staged.swap();
-      context.logInfo(`Rendered ${destination}`);
+      context.onReplaced(`Rendered ${destination}${staged.surprise ? NOTES[staged.surprise] : ""}`);
     }
     return undefined;
   } catch (error) {
@@ -115,13 +122,17 @@ function isBlank(content: Buffer): boolean {
  * one has failed, or `undefined`.
  */
 export async function runPendingCommands(context: PublishContext): Promise<string | undefined> {
-  const pending = context.options.specs.filter(({ destination }) =>
-    fileExists(getMarkPath(destination)),
-  );
+  const pending = new Map<string, { readonly command: Hook; readonly files: string[] }>();
+  for (const { destination, command } of context.options.groups.flat()) {
+    if (command === undefined || !fileExists(getMarkPath(destination))) continue;
+    const id = JSON.stringify(command.words);
+    const entry = pending.get(id) ?? { command, files: [] };
+    pending.set(id, entry);
+    entry.files.push(destination);
+  }
   let failure: string | undefined;
-  for (const command of new Set(pending.flatMap((spec) => spec.command ?? []))) {
-    const files = pending.filter((spec) => spec.command === command).map((it) => it.destination);
-    let reason = await runHook(command, context);
+  for (const { command, files } of pending.values()) {
+    let reason = await runHook(command, context.signal);
     try {
       if (reason === undefined)
         for (const file of files) await removeStateFolder(getMarkPath(file));

@@ -1,47 +1,53 @@
 import { realClock, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { TemplateError } from "../../lib/template/errors.ts";
 import type { Template } from "../../lib/template/syntax.ts";
-import { Backoff } from "../../lib/util/async/backoff.ts";
-import { FileError } from "../../lib/util/file-error.ts";
 import type { AdvisingClient } from "../advising-client.ts";
 import type { Terminal } from "../command.ts";
-import { escapeControlCharacters, escapeToSingleLine } from "../escape.ts";
+import { escapeControlCharacters } from "../escape.ts";
+import { createRetryBackoff, FileGroup, NEVER } from "./file-group.ts";
 import { TemplateInputs } from "./inputs/inputs.ts";
-import type { Obstacle } from "./inputs/rendering.ts";
+import type { Obstacle, Rendering } from "./inputs/rendering.ts";
 import type { TemplateOptions, TemplateSpec } from "./options.ts";
 import { type RenderedFile, replaceFiles, runPendingCommands } from "./publish.ts";
-import { loadTemplate, renderTemplate } from "./source.ts";
+import { renderTemplate } from "./source.ts";
 
-const MIN_RETRY_MS = 1_000;
-const MAX_RETRY_MS = 30_000;
-const NEVER = Number.POSITIVE_INFINITY;
+export type LogLevel = "INFO" | "ERROR";
 
-/** Keeps the files current. They change together, and only for a rendering without an obstacle. */
+interface RunnerContext {
+  readonly client: AdvisingClient;
+  readonly options: TemplateOptions;
+  /** The parsed templates of each group. */
+  readonly groups: readonly ReadonlyMap<TemplateSpec, Template>[];
+  readonly terminal: Terminal;
+  readonly log: (level: LogLevel, message: string) => void;
+  /** Runs once, when all files have been written and their commands have succeeded. */
+  readonly onReady: () => void;
+  /** Runs whenever files have been replaced after that. */
+  readonly onChange: () => void;
+}
+
+/** `done` is the result of `-once`. */
+type RunnerOutcome = "done" | "failed" | "stopped";
+
+/** Keeps the files current. Those of a group change only for a rendering without an obstacle. */
 export class TemplateRunner implements AsyncDisposable {
-  readonly #options: TemplateOptions;
-  readonly #terminal: Terminal;
+  readonly #context: RunnerContext;
+  readonly #groups: readonly FileGroup[];
   readonly #inputs: TemplateInputs;
-  readonly #stop = new AbortController();
-  readonly #backoff = new Backoff(MIN_RETRY_MS, MAX_RETRY_MS);
+  readonly #interrupt = new AbortController();
+  readonly #commandBackoff = createRetryBackoff();
   #wakeUp = new AbortController();
-  #templates: ReadonlyMap<TemplateSpec, Template> | undefined;
-  #needsLoading = true;
-  #needsRendering = false;
-  /** The last rendering, unless it had an obstacle. */
-  #files: readonly RenderedFile[] | undefined;
-  /** When to publish next. At first, that is only for the commands that an earlier run has left. */
-  #dueAt = 0;
-  /** The time beyond which further changes no longer postpone `#dueAt`. */
-  #deadline = 0;
-  /** The last problem that was logged, until the files are current again. */
-  #problem: string | undefined;
-  #exitCode: number;
+  #outcome: RunnerOutcome | undefined;
+  #needsRendering = true;
+  #isReady = false;
+  /** When to run the pending commands. At first, those are the ones that an earlier run has left. */
+  #commandsDueAt = 0;
+  /** The problems that have been logged, by their source, until the files are current again. */
+  readonly #problems = new Map<FileGroup | "rendering" | "commands", string>();
 
-  constructor(client: AdvisingClient, options: TemplateOptions, terminal: Terminal) {
-    this.#options = options;
-    this.#terminal = terminal;
-    // An interrupted `-once` has not done its job.
-    this.#exitCode = options.isOnce ? 1 : 0;
+  constructor(context: RunnerContext) {
+    const { client, options, groups } = context;
+    this.#context = context;
+    this.#groups = groups.map((templates) => new FileGroup(templates));
     this.#inputs = new TemplateInputs(
       { client, allowsIncomplete: options.allowsIncomplete },
       () => {
@@ -51,126 +57,136 @@ export class TemplateRunner implements AsyncDisposable {
     );
   }
 
-  /** Runs until it is stopped, or with `-once` until it has a result. Returns the exit code. */
-  async run(): Promise<number> {
-    while (!this.#stop.signal.aborted) {
+  /** Runs until it is stopped, or with `-once` until it has a result. */
+  async run(): Promise<RunnerOutcome> {
+    while (this.#outcome === undefined) {
       this.#wakeUp = new AbortController();
-      if (this.#needsLoading) await this.#load();
-      else if (this.#needsRendering && !this.#inputs.isLoading) this.#render();
-      else if (this.#dueAt > realClock.now())
-        await sleepUnlessAborted(realClock, this.#dueAt - realClock.now(), this.#wakeUp.signal);
+      const dueAt = Math.min(this.#commandsDueAt, ...this.#groups.map((group) => group.dueAt));
+      if (this.#needsRendering && !this.#inputs.isLoading) this.#render();
+      else if (dueAt > realClock.now())
+        await sleepUnlessAborted(realClock, dueAt - realClock.now(), this.#wakeUp.signal);
       else await this.#publish();
     }
-    return this.#exitCode;
+    return this.#outcome;
   }
 
-  /** Reads the template files again. */
-  reload(): void {
-    this.#needsLoading = true;
+  /** Ends `run` after the current change. */
+  stop(): void {
+    this.#outcome ??= "stopped";
     this.#wakeUp.abort();
   }
 
-  stop(exitCode = this.#exitCode): void {
-    this.#exitCode = exitCode;
-    this.#stop.abort();
-    this.#wakeUp.abort();
+  /** Ends `run`, and also a check or a command that is running. */
+  interrupt(): void {
+    this.stop();
+    this.#interrupt.abort();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#inputs[Symbol.asyncDispose]();
   }
 
-  async #load(): Promise<void> {
-    this.#needsLoading = false;
-    try {
-      const templates = new Map<TemplateSpec, Template>();
-      for (const spec of this.#options.specs) templates.set(spec, await loadTemplate(spec.source));
-      this.#templates = templates;
-      this.#files = undefined;
-      this.#needsRendering = true;
-    } catch (error) {
-      if (!(error instanceof FileError || error instanceof TemplateError)) throw error;
-      this.#log("ERROR", `Failed to load the templates: ${error.message}`);
-      if (this.#templates === undefined) this.stop(1);
-    }
-  }
-
   #render(): void {
     this.#needsRendering = false;
-    const context = { env: this.#terminal.env, timeMs: realClock.wall() };
-    const files: RenderedFile[] = [];
-    const texts = [...(this.#templates?.values() ?? [])].map(({ text }) => text);
+    const { isOnce } = this.#context.options;
+    const groups = this.#groups.filter((group) => !(isOnce && group.wasWritten));
+    const texts = groups.flatMap((group) => [...group.templates.values()].map(({ text }) => text));
+    let isFatal = false;
     const obstacle = this.#inputs.render(texts, (rendering) => {
-      for (const [spec, template] of this.#templates ?? [])
-        files.push({ spec, template, content: renderTemplate(template, rendering, context) });
+      const results = groups.map((group) => this.#renderGroup(group, rendering));
+      const obstacles = results.flatMap(({ obstacle }) => obstacle ?? []);
+      const messages = new Set(obstacles.flatMap((it) => ("message" in it ? it.message : [])));
+      // The inputs hide the values in this message.
+      if (messages.size > 0) rendering.fail([...messages].join(". "));
+      isFatal = results.some((result) => result.isFatal);
+      // Groups wait for each other's reads, so that a shared command runs only once.
+      const isUsable = !rendering.isOverLimit && obstacles.every(({ kind }) => kind !== "loading");
+      for (const { group, files, obstacle } of results)
+        group.update(isUsable && obstacle === undefined ? files : undefined, realClock.now());
     });
-    if (obstacle === undefined) this.#schedule(files);
-    else this.#withhold(obstacle);
+    if (obstacle === undefined || obstacle.kind === "loading") return;
+    this.#report("rendering", obstacle.message);
+    if (isFatal) this.#outcome = "failed";
   }
 
-  #schedule(files: readonly RenderedFile[]): void {
-    const previous = this.#files;
-    this.#files = files;
-    if (files.every(({ content }, at) => previous?.[at]?.content.equals(content))) return;
-    const { minMs, maxMs } = this.#options.wait;
-    const now = realClock.now();
-    this.#deadline = Math.min(this.#deadline, now + maxMs);
-    this.#dueAt = Math.min(now + minMs, this.#deadline);
-    this.#backoff.reset();
+  #renderGroup(
+    group: FileGroup,
+    rendering: Rendering,
+  ): {
+    readonly group: FileGroup;
+    readonly files: readonly RenderedFile[];
+    readonly obstacle: Obstacle | undefined;
+    readonly isFatal: boolean;
+  } {
+    const context = { env: this.#context.options.env, timeMs: realClock.wall() };
+    const files = [...group.templates].map(([spec, template]) => {
+      return { spec, template, content: renderTemplate(template, rendering, context) };
+    });
+    const { obstacle } = rendering;
+    // The next group must not inherit the obstacle.
+    rendering.obstacle = undefined;
+    const isFatal = obstacle?.kind === "failed" && this.#endsOnFailure(group);
+    return { group, files, obstacle, isFatal };
   }
 
-  #withhold(obstacle: Obstacle): void {
-    this.#files = undefined;
-    if (obstacle.kind === "loading") return;
-    this.#report(obstacle.message);
-    if (obstacle.kind === "failed" && this.#options.isOnce) this.stop(1);
+  #endsOnFailure({ templates }: FileGroup): boolean {
+    return this.#context.options.isOnce || [...templates.keys()].some((it) => it.isErrorFatal);
   }
 
   async #publish(): Promise<void> {
-    const files = this.#files;
-    this.#dueAt = NEVER;
-    if (files !== undefined) this.#deadline = NEVER;
-    const failure = this.#options.isDry ? this.#print(files ?? []) : await this.#write(files ?? []);
-    if (this.#stop.signal.aborted) return;
-    if (failure !== undefined) {
-      this.#report(failure);
-      this.#dueAt = realClock.now() + this.#backoff.nextMs();
+    const { options, log } = this.#context;
+    const signal = this.#interrupt.signal;
+    let hasChanged = false;
+    const onReplaced = (message: string): void => {
+      hasChanged = true;
+      log("INFO", message);
+    };
+    const context = { options, env: options.env, signal, onReplaced };
+    const now = realClock.now();
+    for (const group of this.#groups) {
+      const files = group.getDueFiles(now);
+      if (files === undefined) continue;
+      const failure = options.isDry ? this.#print(files) : await replaceFiles(files, context);
+      if (signal.aborted) return;
+      group.finish(failure === undefined, realClock.now());
+      if (failure !== undefined) this.#report(group, failure);
+      if (failure !== undefined && this.#endsOnFailure(group)) this.#outcome = "failed";
     }
-    if (files === undefined) return;
-    if (this.#options.isOnce) this.stop(failure === undefined ? 0 : 1);
-    else if (failure === undefined && this.#problem !== undefined) {
-      this.#problem = undefined;
-      this.#log("INFO", "The files are up to date");
-    }
+    const failure = options.isDry ? undefined : await runPendingCommands(context);
+    if (signal.aborted) return;
+    if (hasChanged && this.#isReady) this.#context.onChange();
+    if (hasChanged) this.#commandBackoff.reset();
+    this.#commandsDueAt =
+      failure === undefined ? NEVER : realClock.now() + this.#commandBackoff.nextMs();
+    if (failure !== undefined) this.#report("commands", failure);
+    if (this.#groups.every((group) => group.wasWritten)) this.#conclude(failure === undefined);
   }
 
-  async #write(files: readonly RenderedFile[]): Promise<string | undefined> {
-    const context = {
-      options: this.#options,
-      env: this.#terminal.env,
-      signal: this.#stop.signal,
-      logInfo: (message: string) => this.#log("INFO", message),
-    };
-    const failure = await replaceFiles(files, context);
-    const commandFailure = await runPendingCommands(context);
-    return failure ?? commandFailure;
+  /** Reports the state after a change, once every group has been written. */
+  #conclude(haveCommandsSucceeded: boolean): void {
+    const { options, log, onReady } = this.#context;
+    if (this.#outcome !== undefined) return;
+    if (options.isOnce) this.#outcome = haveCommandsSucceeded ? "done" : "failed";
+    if (!haveCommandsSucceeded) return;
+    if (!this.#isReady) onReady();
+    this.#isReady = true;
+    if (options.isOnce || this.#problems.size === 0) return;
+    if (!this.#groups.every((group) => group.isCurrent)) return;
+    this.#problems.clear();
+    log("INFO", "The files are up to date");
   }
 
   #print(files: readonly RenderedFile[]): undefined {
-    const { isOutputTty } = this.#terminal;
+    const { terminal } = this.#context;
     for (const { spec, content } of files) {
-      this.#terminal.print(`> ${spec.destination}`);
-      this.#terminal.write(isOutputTty ? escapeControlCharacters(content.toString()) : content);
+      terminal.print(`> ${spec.destination}`);
+      terminal.write(terminal.isOutputTty ? escapeControlCharacters(content.toString()) : content);
     }
   }
 
-  /** Logs a problem, unless it only repeats the last one. */
-  #report(problem: string): void {
-    if (problem !== this.#problem) this.#log("ERROR", problem);
-    this.#problem = problem;
-  }
-
-  #log(level: "INFO" | "ERROR", message: string): void {
-    this.#terminal.error(`[${level}] template: ${escapeToSingleLine(message)}`);
+  /** Logs a problem, unless it only repeats the last one of its source. */
+  #report(source: FileGroup | "rendering" | "commands", problem: string): void {
+    if (problem !== this.#problems.get(source)) this.#context.log("ERROR", problem);
+    this.#problems.set(source, problem);
   }
 }

@@ -125,7 +125,7 @@ export {
   type UnixSocketPermissions,
 } from "./net/unix-socket.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
-export { deriveUid } from "./process/accounts.ts";
+export { deriveUid, PasswdUserDatabase } from "./process/accounts.ts";
 export { moveToHelperCgroup } from "./process/cgroups.ts";
 export { requireInPath } from "./process/executable.ts";
 export { forceExit } from "./process/exit.ts";

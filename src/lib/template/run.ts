@@ -254,7 +254,7 @@ class TemplateEvaluator {
     let value = from;
     for (const [at, name] of path.entries()) {
       const method = findMethod(value, name);
-      if (method === undefined) value = getField(value, name, operand);
+      if (method === undefined) value = getField(value, name, operand, this.#template);
       else if (at < path.length - 1) value = this.#call(name, operand, method);
       else return this.#call(name, operand, () => method(...args));
     }
@@ -284,10 +284,15 @@ function findMethod(value: TemplateValue, name: string): TemplateFunction | unde
   return hasMethods ? value[METHODS]?.get(name) : undefined;
 }
 
-function getField(value: TemplateValue, name: string, operand: SourceSpan): TemplateValue {
+function getField(
+  value: TemplateValue,
+  name: string,
+  operand: SourceSpan,
+  { requiresKeys }: Template,
+): TemplateValue {
   if (isTemplateMap(value)) {
     if (value.has(name)) return value.get(name);
-    if (value instanceof ZeroValueMap) return value.zero;
+    if (value instanceof ZeroValueMap && !requiresKeys) return value.zero;
     throw new EvaluationError(`map has no entry for key ${JSON.stringify(name)}`, operand);
   }
   if (isTemplateStruct(value) && Object.hasOwn(value, name)) return value[name];

@@ -2,6 +2,7 @@ import { GO_UNESCAPES } from "../util/encoding/go-quote.ts";
 import { fromTemplateBytes, toTemplateBytes } from "./bytes.ts";
 import { formatTemplatePosition, TemplateError } from "./errors.ts";
 import {
+  type TemplateDelimiters,
   type TemplatePart,
   TemplateSyntaxError,
   type TemplateToken,
@@ -66,14 +67,20 @@ export interface Template {
   readonly definitions: ReadonlyMap<string, readonly TemplateNode[]>;
   /** Whether a field of nil is nil, as with Go's option `missingkey=zero`, and not an error. */
   readonly allowsNilData?: boolean;
+  /** Whether a missing key of any map is an error, as with Go's option `missingkey=error`. */
+  readonly requiresKeys?: boolean;
 }
 
 export const MAX_TEMPLATE_DEPTH = 100;
 
 /** Parses a Go text/template. Throws `TemplateError`. */
-export function parseTemplate(name: string, text: string): Template {
+export function parseTemplate(
+  name: string,
+  text: string,
+  delimiters?: TemplateDelimiters,
+): Template {
   try {
-    return { name, text, ...parseTemplateTree(text) };
+    return { name, text, ...parseTemplateTree(text, delimiters) };
   } catch (error) {
     if (!(error instanceof TemplateSyntaxError)) throw error;
     const [where] = formatTemplatePosition(name, text, error.at).split(/:\d+$/);
@@ -85,8 +92,11 @@ export function parseTemplate(name: string, text: string): Template {
  * Parses a template into its syntax tree. Throws `TemplateSyntaxError`, whose message has no
  * location.
  */
-export function parseTemplateTree(text: string): Pick<Template, "nodes" | "definitions"> {
-  const parser = new TemplateParser(tokenizeTemplate(text), text.length);
+export function parseTemplateTree(
+  text: string,
+  delimiters?: TemplateDelimiters,
+): Pick<Template, "nodes" | "definitions"> {
+  const parser = new TemplateParser(tokenizeTemplate(text, delimiters), text.length);
   const { nodes, stopped } = parser.list(0);
   if (stopped !== undefined)
     throw new TemplateSyntaxError(`unexpected {{${stopped.word}}}`, stopped.at);

@@ -34,8 +34,16 @@ export class TemplateSyntaxError extends Error {
   }
 }
 
+/** The strings that open and close an action. */
+export interface TemplateDelimiters {
+  readonly left: string;
+  readonly right: string;
+}
+
+export const DEFAULT_DELIMITERS: TemplateDelimiters = { left: "{{", right: "}}" };
+
 const TOKEN_PATTERNS: readonly (readonly [TemplateToken["kind"], RegExp])[] = [
-  ["space", /(?:[ \t\r\n](?!-\}\}))+/y],
+  ["space", /[ \t\r\n]+/y],
   ["text", /"(?:\\.|[^"\\\n])*"|`[^`]*`/y],
   ["character", /'(?:\\.|[^'\\\n])+'/y],
   [
@@ -53,26 +61,30 @@ const TOKEN_PATTERNS: readonly (readonly [TemplateToken["kind"], RegExp])[] = [
  * Splits a template into text and actions. Trims whitespace next to `{{-` and `-}}`, and drops
  * comments.
  */
-export function tokenizeTemplate(text: string): readonly TemplatePart[] {
+export function tokenizeTemplate(
+  text: string,
+  { left, right } = DEFAULT_DELIMITERS,
+): readonly TemplatePart[] {
   const parts: TemplatePart[] = [];
   let at = 0;
   let trim = false;
   for (;;) {
-    const open = text.indexOf("{{", at);
-    const trimsBefore = open >= 0 && /^\{\{-[ \t\r\n]/.test(text.slice(open, open + 4));
+    const open = text.indexOf(left, at);
+    const inside = open + left.length;
+    const trimsBefore = open >= 0 && /^-[ \t\r\n]/.test(text.slice(inside, inside + 2));
     let plain = text.slice(at, open < 0 ? undefined : open);
     if (trim) plain = plain.replace(/^[ \t\r\n]+/, "");
     if (trimsBefore) plain = plain.replace(/(?<![ \t\r\n])[ \t\r\n]+$/, "");
     if (plain !== "") parts.push({ kind: "text", text: plain });
     if (open < 0) return parts;
-    const from = open + (trimsBefore ? 3 : 2);
-    const comment = /^[ \t\r\n]*\/\*[\s\S]*?\*\/([ \t\r\n]-)?[ \t\r\n]*\}\}/.exec(text.slice(from));
-    if (comment !== null) {
-      at = from + comment[0].length;
+    const from = inside + (trimsBefore ? 1 : 0);
+    const comment = /^[ \t\r\n]*\/\*[\s\S]*?\*\/([ \t\r\n]-)?[ \t\r\n]*/.exec(text.slice(from));
+    if (comment !== null && text.startsWith(right, from + comment[0].length)) {
+      at = from + comment[0].length + right.length;
       trim = comment[1] !== undefined;
       continue;
     }
-    const action = scanAction(text, from);
+    const action = scanAction(text, from, right);
     parts.push({ kind: "action", tokens: action.tokens, at: open, end: action.end });
     at = action.end;
     trim = action.trims;
@@ -82,15 +94,17 @@ export function tokenizeTemplate(text: string): readonly TemplatePart[] {
 function scanAction(
   text: string,
   from: number,
+  right: string,
 ): { readonly tokens: readonly TemplateToken[]; readonly end: number; readonly trims: boolean } {
   const tokens: TemplateToken[] = [];
   for (let at = from; ; ) {
-    if (text.startsWith("}}", at)) return { tokens, end: at + 2, trims: false };
-    if (/^[ \t\r\n]-\}\}/.test(text.slice(at, at + 4))) return { tokens, end: at + 4, trims: true };
+    if (text.startsWith(right, at)) return { tokens, end: at + right.length, trims: false };
     if (at >= text.length) throw new TemplateSyntaxError("unclosed action", at);
     const token = scanToken(text, at);
-    tokens.push(token);
     at += token.text.length;
+    if (token.kind === "space" && text.startsWith(`-${right}`, at))
+      return { tokens, end: at + 1 + right.length, trims: true };
+    tokens.push(token);
   }
 }
 

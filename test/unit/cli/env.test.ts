@@ -116,9 +116,9 @@ describe("kvorum env [slow]", () => {
       ["-from=/", /empty name/],
       ["-once", /-from/],
       ["-from=a -prefix=", /-prefix must/],
-      ["-prefix=shop/f", /-from=shop\/f\/\n/],
-      ["-upcase", /Omit -upcase/],
-      ["-config=a.hcl", /reads no configuration file/],
+      ["-from=a -prefix=shop/f", /-from=shop\/f\/\n/],
+      ["-from=a -upcase=false", /always sanitized and in upper case/],
+      ["-from=a -service-query=web", /either -from, or/],
       ["-from=a -token=deleted", /ACL not found.*Use a valid token/s],
       ["-from=a -wait=-1s", /-wait must/],
     ] as const) {

@@ -70,7 +70,7 @@ export const CHECKS: SyncChecks = {
     await writeStateFile(path, ["text"]);
     tracker.assertSynced(path);
     const rendered = join(directory, "rendered");
-    await using staged = await stageFile(rendered, Buffer.from("text"), undefined);
+    await using staged = await stageFile(rendered, Buffer.from("text"), {});
     await staged?.swap();
     tracker.assertSynced(rendered);
   },

@@ -185,10 +185,7 @@ describe("the files and commands of kvorum template [slow]", () => {
   });
 
   const misuses: readonly (readonly [args: readonly string[], message: RegExp])[] = [
-    [["-vault-addr=a"], /not defined: -vault-addr/],
-    [["-config=a.hcl"], /not defined: -config.*reads no configuration file/s],
-    [["-retry=1s"], /Omit -retry/],
-    [["-log-level=debug"], /Omit -log-level/],
+    [["-pristine"], /not defined: -pristine/],
     [["-stale"], /not defined: -stale/],
     [["-template=a"], /needs IN:OUT/],
     [["-template=a:b", "-template=c:./b"], /another template's file/],

@@ -1,0 +1,98 @@
+// Runs a program with the variables of the layers that `-from` names.
+import { type Environment, isTransient, StatusError } from "../../api/client/index.ts";
+import { mirrorLayers, parseLayers } from "../../api/mirror/index.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import type { AdvisingClient } from "../advising-client.ts";
+import type { FlagSet } from "../flags.ts";
+import { parseListStyle } from "../keys/tree.ts";
+import type { Job } from "../tool-config/session.ts";
+import { DeferredSaves } from "./deferred-saves.ts";
+import { SettingsTrial } from "./settings-trial.ts";
+import type { SourceContext } from "./source-context.ts";
+import { buildVariables, type NamingOptions } from "./variables.ts";
+
+const DEFAULT_WAIT_MS = 1_000;
+
+/** Throws `BadRequestError` if the options are invalid. */
+export function prepareLayers(context: SourceContext): Job["run"] {
+  const { flags, settings, inherited, buildEnvironment, log } = context;
+  if (settings.get("upcase") === false || settings.get("sanitize") === false)
+    throw new BadRequestError("With -from, names are always sanitized and in upper case");
+  if (
+    settings.listBlocks("prefix").length + settings.listBlocks("service").length > 0 ||
+    flags.has("service-query")
+  )
+    throw new BadRequestError("Use either -from, or envconsul's prefixes and services");
+  const naming = parseNaming(flags, inherited);
+  const layers = parseLayers(flags.strings("from"), parseListStyle(flags));
+  const wait = settings.getWait("wait");
+  return async (client, program) => {
+    await using saves = new DeferredSaves();
+    using trial = new SettingsTrial({
+      program,
+      buildEnvironment,
+      waitMs: wait?.minMs ?? DEFAULT_WAIT_MS,
+      maxWaitMs: wait?.maxMs,
+      log,
+      onConfirmed: (variables) => saves.release(variables),
+    });
+    try {
+      await using mirror = await mirrorLayers(
+        client,
+        layers,
+        (merged) => buildVariables(merged, naming),
+        {
+          cacheFile: flags.string("cache-file"),
+          signal: program.stopped,
+          onChange: (variables) => trial.update(variables),
+          deferSave: (variables, save) => saves.hold(variables, save),
+          ...createErrorLog(client, log),
+        },
+      );
+      if (settings.get("once")) await mirror[Symbol.asyncDispose]();
+      // From here on, the exit code is the program's, so advice about a request would mislead.
+      client.stopAdvising();
+      return await trial.run(mirror.value);
+    } catch (error) {
+      if (program.stopped.aborted) return program.stopExitCode;
+      if (!(error instanceof StatusError)) throw error;
+      throw new KvorumError(error.code, client.describeError(error), { cause: error });
+    }
+  };
+}
+
+function parseNaming(flags: FlagSet, inherited: Environment): NamingOptions {
+  const prefix = flags.strings("prefix").at(-1) ?? "";
+  // In envconsul, this flag names the keys.
+  if (prefix.includes("/"))
+    throw new BadRequestError(
+      `With -from, -prefix precedes the names of variables. To read a folder, use -from=${prefix.replace(/\/*$/, "/")}`,
+    );
+  if (flags.has("prefix") && !/^[A-Za-z_]\w*$/.test(prefix))
+    throw new BadRequestError("-prefix must be a letter or _, followed by letters, digits and _");
+  return { prefix, inherited, allowed: flags.strings("allow") };
+}
+
+/** Returns callbacks that log each failure once, although its request is retried every second. */
+function createErrorLog(
+  client: AdvisingClient,
+  log: (message: string) => void,
+): {
+  readonly onError: (error: KvorumError) => void;
+  readonly onRecovery: () => void;
+} {
+  const loggedKinds = new Set<string>();
+  return {
+    onError(error) {
+      const kind = isTransient(error) ? "unavailable" : error.code;
+      // The mirror reports invalid settings only if the reason is new.
+      if (kind !== "config" && loggedKinds.has(kind)) return;
+      loggedKinds.add(kind);
+      log(`Using the last valid settings. ${client.describeError(error)}`);
+    },
+    onRecovery() {
+      loggedKinds.clear();
+      log("The settings are current again");
+    },
+  };
+}

@@ -40,16 +40,19 @@ interface Credentials {
 
 /**
  * Reads the kubeconfig at `path`. If `path` is empty, reads those in `KUBECONFIG` or else the one in
- * the home directory, and without any uses the pod's service account. Nothing is cached, because
- * tokens rotate. Rejects with code `config`.
+ * the home directory. Without a current context, uses the pod's service account. Nothing is cached,
+ * because tokens rotate. Rejects with code `config`.
  */
 export async function loadApiServerAccess(
   path: string,
   context: LookupContext,
 ): Promise<ApiServerAccess> {
   const configs = await readKubeconfigs(path, context);
+  const current = configs.map(({ fields }) => asString(fields["current-context"])).find(Boolean);
+  if (current === undefined && configs.length > 0 && !context.env["KUBERNETES_SERVICE_HOST"])
+    throw new KvorumError("config", "The kubeconfig has no current-context");
   const { cluster, user } =
-    configs.length > 0 ? selectCurrentContext(configs) : describeServiceAccount(context);
+    current === undefined ? describeServiceAccount(context) : selectContext(configs, current);
   const server = asString(cluster.fields["server"]);
   const ca = await readPem(cluster, "certificate-authority", context);
   const { token, cert, key } = await loadCredentials(user, context);
@@ -99,7 +102,7 @@ function parseKubeconfig(path: string, content: Buffer): Section {
 type ClusterAndUser = Readonly<Record<"cluster" | "user", Section>>;
 
 /** Among several kubeconfigs, the first one that defines a name wins. */
-function selectCurrentContext(configs: readonly Section[]): ClusterAndUser {
+function selectContext(configs: readonly Section[], current: string): ClusterAndUser {
   const find = (kind: string, name: string): Section => {
     for (const { fields, directory } of configs) {
       const found = asJsonObjects(fields[`${kind}s`]).find((item) => item["name"] === name);
@@ -107,9 +110,6 @@ function selectCurrentContext(configs: readonly Section[]): ClusterAndUser {
     }
     throw new KvorumError("config", `The kubeconfig has no ${kind} ${JSON.stringify(name)}`);
   };
-  const current = configs.map(({ fields }) => asString(fields["current-context"])).find(Boolean);
-  if (current === undefined)
-    throw new KvorumError("config", "The kubeconfig has no current-context");
   const { cluster, user } = find("context", current).fields;
   return {
     cluster: find("cluster", asString(cluster)),

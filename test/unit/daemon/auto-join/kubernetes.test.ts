@@ -114,9 +114,14 @@ describe("auto-join with provider=k8s [slow]", () => {
       { env: { KUBECONFIG: "/none:/empty:/c" }, files: { "/empty": "", "/c": config } },
       { env: { HOME: "/h" }, files: { "/h/.kube/config": config } },
       { env: pod, files: accountFiles },
+      ...["", 'current-context: ""\nclusters: null'].map((text) => ({
+        env: { ...pod, HOME: "/h" },
+        files: { ...accountFiles, "/h/.kube/config": text },
+      })),
     ])
       assert.equal((await lookUp("provider=k8s", options)).length, 4);
     await assert.rejects(lookUp("provider=k8s"), /Found no kubeconfig/);
+    await assert.rejects(lookUp(ENTRY, { files: { "/k/config": "" } }), /no current-context/);
     await assert.rejects(lookUp(ENTRY, { env: pod }), /\/k\/config does not exist/);
   });
 

@@ -29,7 +29,7 @@ export interface WatchDeps {
     question: WatchQuery,
     options: { readonly index: string | undefined; readonly signal: AbortSignal },
   ): Promise<{ value: JsonValue; index: string }>;
-  /** Runs the handler and waits for it. A rejected change is retried, and `end` stops the watch. */
+  /** Runs the handler and waits for it. A rejected state is retried, and `end` stops the watch. */
   handle(change: WatchHandlerInput, signal: AbortSignal): Promise<"handled" | "rejected" | "end">;
   remember(seen: WatchCheckpoint): Promise<void>;
   /** Resolves after `ms` or when the signal aborts. */
@@ -72,9 +72,9 @@ export async function runWatch(
         return retries.race(() => wait(effect.ms, effect.failed));
       case "handle": {
         const outcome = await deps.handle(effect, signal);
-        // An aborted run does not count as handled, so the change is delivered again.
+        // An aborted run does not count as handled, so a state is delivered again.
         if (outcome === "end" || signal.aborted) return "end";
-        retries.record(outcome);
+        if (core.retriesHandler) retries.record(outcome);
         return { kind: outcome };
       }
       case "remember":

@@ -138,14 +138,20 @@ export class WatchManager implements AsyncDisposable {
     // Job names are gossiped, so they omit the watched key and the handler's arguments.
     const name = `${plan.type} watch`;
     const queryJob = jobs.add({ name, isBlocking: true, signal });
-    const job = jobs.add({ name: `${name} handler`, timeoutMs: HANDLER_OVERDUE_MS, signal });
-    const dependencies = { processes, web, logger, job };
     const core = new WatchStateMachine({
       plan,
       digest: computeWatchDigest,
       seen: this.#checkpoints.seen(id),
       fireAtStart,
     });
+    const job = jobs.add({
+      name: `${name} handler`,
+      timeoutMs: HANDLER_OVERDUE_MS,
+      // Without a retry, the first failure is final.
+      ...(!core.retriesHandler && { graceMs: 0 }),
+      signal,
+    });
+    const dependencies = { processes, web, logger, job };
     const inSlot = this.#slots.owner();
     const deps: WatchDeps = {
       ask: (question, options) => queryJob.run(() => client.ask(question, options)),

@@ -51,6 +51,11 @@ export class WatchStateMachine {
     this.#unconditional = fireAtStart;
   }
 
+  /** Whether a handler runs until it succeeds. An event is a command, so its handler runs once. */
+  get retriesHandler(): boolean {
+    return this.#plan.type !== "event";
+  }
+
   step(event: WatchEvent): readonly WatchEffect[] {
     switch (event.kind) {
       case "begin":
@@ -61,9 +66,9 @@ export class WatchStateMachine {
       case "failed":
         return this.#failed();
       case "handled":
-        return this.#handled();
+        return this.retriesHandler ? this.#handled() : [this.#nextQuery()];
       case "rejected":
-        return this.#rejected();
+        return this.retriesHandler ? this.#rejected() : [this.#nextQuery()];
       case "retry":
         assert(this.#undelivered !== undefined, "only a failed handler is retried");
         return [this.#undelivered.run];
@@ -96,8 +101,13 @@ export class WatchStateMachine {
     const event =
       isEvent && isJsonArray(fresh) ? getEventId(fresh.at(-1)) || (this.#seen?.event ?? "") : "";
     const run = { kind: "handle", index, value: normalized, text } as const;
-    this.#undelivered = { run, seen: { digest, event } };
-    return [run];
+    if (this.retriesHandler) {
+      this.#undelivered = { run, seen: { digest, event } };
+      return [run];
+    }
+    // The checkpoint comes first, because the handler may restart the agent.
+    this.#seen = { digest, event };
+    return [{ kind: "remember", seen: this.#seen }, run];
   }
 
   #handled(): readonly WatchEffect[] {

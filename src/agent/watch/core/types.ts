@@ -39,7 +39,10 @@ export type WatchEvent =
   | { readonly kind: "answered"; readonly index: string; readonly value: JsonValue }
   | { readonly kind: "failed" }
   | { readonly kind: "handled" }
-  /** The handler has failed. The caller sends `retry` later, unless a newer result comes first. */
+  /**
+   * The handler has failed. With `retriesHandler`, the caller sends `retry` later, unless a newer
+   * result comes first.
+   */
   | { readonly kind: "rejected" }
   | { readonly kind: "retry" }
   | { readonly kind: "waited" };

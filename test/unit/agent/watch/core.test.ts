@@ -168,9 +168,9 @@ describe("an event watch", () => {
     assert.deepEqual(core.step({ kind: "answered", index: "1", value: [] }), [
       { kind: "ask", index: "1" },
     ]);
-    const [first] = core.step({ kind: "answered", index: "20", value: [event("a"), event("b")] });
+    const [, first] = core.step({ kind: "answered", index: "20", value: [event("a"), event("b")] });
     core.step({ kind: "handled" });
-    const [second] = core.step({
+    const [, second] = core.step({
       kind: "answered",
       index: "3",
       value: [event("a"), event("b"), event("c")],
@@ -192,28 +192,25 @@ describe("an event watch", () => {
       { kind: "ask", index: "9" },
     ]);
     assert.deepEqual(
-      getEventIds(core.step({ kind: "answered", index: "8", value: [event("x"), event("y")] })[0]),
+      getEventIds(core.step({ kind: "answered", index: "8", value: [event("x"), event("y")] })[1]),
       ["x", "y"],
     );
   });
 
-  it("delivers the events of a failed run again, with the newer ones", () => {
+  it("records events before their handler starts, and does not repeat those of a failed run", () => {
     const core = createCore({ type: "event" }, { seen: { digest: "old", event: "a" } });
     const answer = (...ids: string[]) =>
-      core.step({ kind: "answered", index: String(ids.length), value: ids.map(event) })[0];
-    answer("a", "b");
+      core.step({ kind: "answered", index: String(ids.length), value: ids.map(event) });
 
-    assert.deepEqual(core.step({ kind: "rejected" }), [
-      { kind: "remember", seen: { digest: "", event: "a" } },
-      { kind: "ask", index: "2" },
-    ]);
-    assert.deepEqual(getEventIds(core.step({ kind: "retry" })[0]), ["b"]);
-    core.step({ kind: "rejected" });
-    assert.deepEqual(getEventIds(answer("a", "b", "c")), ["b", "c"]);
+    const [checkpoint, run] = answer("a", "b");
+    assert.equal(checkpoint?.kind === "remember" && checkpoint.seen.event, "b");
+    assert.deepEqual(getEventIds(run), ["b"]);
+    assert.deepEqual(core.step({ kind: "rejected" }), [{ kind: "ask", index: "2" }]);
+    assert.deepEqual(getEventIds(answer("a", "b", "c")[1]), ["c"]);
   });
 
   it("fires at startup with no events when fireAtStart is set, as Consul does", () => {
-    const [first] = createCore({ type: "event" }, { fireAtStart: true }).step({
+    const [, first] = createCore({ type: "event" }, { fireAtStart: true }).step({
       kind: "answered",
       index: "1",
       value: [],

@@ -6,8 +6,8 @@ import { waitForAbort } from "../../../../src/lib/util/async/abort.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 
 /** Runs a watch whose answers, pauses and handler the test controls. It starts with `first`. */
-async function startWatch(t: TestContext) {
-  const [definition] = decodeWatches([{ type: "services", args: ["true"] }]);
+async function startWatch(t: TestContext, type = "services") {
+  const [definition] = decodeWatches([{ type, args: ["true"] }]);
   assert.ok(definition);
   const { plan } = definition;
   const stop = new AbortController();
@@ -37,10 +37,15 @@ async function startWatch(t: TestContext) {
         watch.queryCount += 1;
         const name = await new Promise<string>((resolve) => (answer = resolve));
         if (name === "") throw new KvorumError("unavailable", "no agent");
-        return { index: String(++index), value: { [name]: [] } };
+        return {
+          index: String(++index),
+          value: type === "event" ? [{ ID: name }] : { [name]: [] },
+        };
       },
       async handle({ value }) {
-        watch.runs.push(...Object.keys(Object(value)));
+        watch.runs.push(
+          ...(Array.isArray(value) ? value.map(({ ID }) => ID) : Object.keys(Object(value))),
+        );
         return watch.isBroken ? "rejected" : "handled";
       },
       async pause(ms, signal) {
@@ -78,6 +83,16 @@ describe("a watch whose handler fails", () => {
     watch.isBroken = true;
     await watch.answer("third");
     assert.deepEqual(watch.listPauses(), [1_000]);
+  });
+
+  it("does not run it again for an event", async (t) => {
+    const watch = await startWatch(t, "event");
+    watch.isBroken = true;
+    await watch.answer("second");
+    await watch.answer("second");
+    await watch.answer("third");
+
+    assert.deepEqual([watch.runs, watch.listPauses()], [["first", "second", "third"], []]);
   });
 
   it("delivers another result at once, even the one that it had delivered before", async (t) => {

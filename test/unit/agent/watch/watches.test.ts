@@ -99,6 +99,17 @@ describe("agent watches", () => {
   const readOutput = (name: string): string =>
     existsSync(join(directory, name)) ? readFileSync(join(directory, name), "utf8") : "";
 
+  it("report the first failure of an event's handler, until a later event succeeds", async () => {
+    const supervisor = new JobSupervisor(platform.clock);
+    agent.set([{ ID: "bad" }]);
+    await startWatches([{ type: "event", args: ["grep", "-qv", "bad"] }], "", supervisor);
+    const { name, fault } = await until("the job is reported", () => supervisor.listOverdue()[0]);
+    assert.equal(name, "event watch handler");
+    assert.deepEqual(fault, { kind: "failing", error: "exit status 1" });
+    agent.set([{ ID: "bad" }, { ID: "good" }]);
+    await until("the report ends", () => supervisor.listOverdue().length === 0);
+  });
+
   it("pass the JSON result and index to a script initially and on each change", async () => {
     await startWatches([
       recordingWatch("a"),

@@ -3,15 +3,16 @@ import { formatMebibytes, parseByteSize } from "../../lib/util/byte-size.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { CLIENT_FLAGS, getMessageOptions, MESSAGE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
-import { printJson, printResult, withApiClient } from "../command-helpers.ts";
+import { type CommandContext, printJson, printResult, withApiClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
 import { explainEmptyPrefix } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
+import { shouldHideValues } from "../keys/run-plan.ts";
 import { ALL_KEYS_FLAG } from "../keys/whole-store.ts";
 import { formatColumns } from "../table.ts";
 import { isPrefix, withHistory } from "./common.ts";
-import { compareVersions } from "./version-changes.ts";
+import { type ComparedVersion, compareVersions } from "./version-changes.ts";
 import { formatVersionTable, toVersionJson } from "./version-table.ts";
 
 const DEFAULT_LIMIT = 50;
@@ -25,6 +26,11 @@ export const kvHistoryCommand: Command = {
     { name: "diff", kind: "bool", help: "Shows every changed path of a document below its row." },
     JSON_FORMAT_FLAG,
     {
+      name: "hide-values",
+      kind: "bool",
+      help: "Shows only the names of keys and changed paths. This is the default for a table unless the output is a terminal. Use -hide-values=false to show values anyway.",
+    },
+    {
       name: "limit",
       kind: "int",
       help: `Maximum number of rows, or 0 for all. Defaults to ${DEFAULT_LIMIT}.`,
@@ -37,8 +43,7 @@ export const kvHistoryCommand: Command = {
       const query = { recurse: isPrefix(key, flags), limit: limit > 0 ? limit + 1 : limit };
       const found = await history.versions(key, query);
       const versions = (await compareVersions(history, found)).slice(0, limit || undefined);
-      if (wantsJson(flags)) printJson(versions.map(toVersionJson), terminal);
-      else terminal.print(formatVersionTable(versions, flags.bool("diff")));
+      printVersions(versions, { flags, terminal });
       if (found.every(({ action }) => action === "start"))
         await explainEmptyPrefix(client, terminal, key);
       const rules = query.recurse ? await tryListRules(history) : [];
@@ -52,6 +57,24 @@ export const kvHistoryCommand: Command = {
       return 0;
     }),
 };
+
+function printVersions(
+  versions: readonly ComparedVersion[],
+  { flags, terminal }: CommandContext,
+): void {
+  if (wantsJson(flags)) {
+    // JSON is meant for a program, which reads it from a pipe.
+    const rows = versions.map((version) => toVersionJson(version, flags.bool("hide-values")));
+    printJson(rows, terminal);
+    return;
+  }
+  const hidesValues = shouldHideValues(flags, terminal);
+  terminal.print(
+    formatVersionTable(versions, { showsAllChanges: flags.bool("diff"), hidesValues }),
+  );
+  if (hidesValues && !flags.has("hide-values") && versions.some(({ value }) => value !== undefined))
+    terminal.error("The output is not a terminal. To show values, add -hide-values=false");
+}
 
 /** Lists the rules for a hint. Returns none if the agent refuses, as it does for most tokens. */
 async function tryListRules(history: HistoryClient): Promise<readonly RetentionRule[]> {

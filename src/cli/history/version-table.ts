@@ -7,10 +7,15 @@ import { formatKeyCount, MAX_PREVIEW_LENGTH, previewValue } from "./common.ts";
 import { formatHistoryTable } from "./history-table.ts";
 import type { ComparedVersion } from "./version-changes.ts";
 
-/** With `showsAllChanges`, each changed path of a document has a line below its row. */
+interface TableOptions {
+  /** Gives each changed path of a document a line below its row. */
+  readonly showsAllChanges: boolean;
+  readonly hidesValues: boolean;
+}
+
 export function formatVersionTable(
   versions: readonly ComparedVersion[],
-  showsAllChanges: boolean,
+  { showsAllChanges, hidesValues }: TableOptions,
 ): string {
   const header = ["Index", "Time", "Action", "Writer", "Key", "Value"];
   const table = formatHistoryTable(header, versions, (version) => [
@@ -19,31 +24,34 @@ export function formatVersionTable(
     version.action,
     version.writer || "-",
     version.key || "/",
-    describeValue(version),
+    describeValue(version, hidesValues),
   ]);
   if (!showsAllChanges) return table;
   const formatLine = (change: DocumentChange): string =>
-    `    ${escapeToSingleLine(formatPathChange(change, { hidesValues: false, showsAll: true }))}`;
+    `    ${escapeToSingleLine(formatPathChange(change, { hidesValues, showsAll: true }))}`;
   const lines = table.split("\n");
   return lines
     .flatMap((line, at) => [line, ...(versions[at - 1]?.changes ?? []).map(formatLine)])
     .join("\n");
 }
 
-function describeValue({ value, isValueHidden, count, changes }: ComparedVersion): string {
+function describeValue(
+  { value, isValueHidden, count, changes }: ComparedVersion,
+  hidesValues: boolean,
+): string {
   const [first] = changes;
   if (first !== undefined) {
     const isLong = first.path.length > MAX_PREVIEW_LENGTH;
     const path = isLong ? `${first.path.slice(0, MAX_PREVIEW_LENGTH)}...` : first.path;
-    const text = formatPathChange({ ...first, path }, { hidesValues: false, showsAll: false });
+    const text = formatPathChange({ ...first, path }, { hidesValues, showsAll: false });
     return changes.length === 1 ? text : `${text} (and ${changes.length - 1} more)`;
   }
-  if (value !== undefined) return previewValue(value);
-  if (isValueHidden) return "(hidden)";
+  if (value !== undefined && !hidesValues) return previewValue(value);
+  if (value !== undefined || isValueHidden) return "(hidden)";
   return count === undefined ? "" : `(${formatKeyCount(count)})`;
 }
 
-export function toVersionJson(version: ComparedVersion): JsonValue {
+export function toVersionJson(version: ComparedVersion, hidesValues: boolean): JsonValue {
   const { index, time, action, key, value, count, changes } = version;
   const { writer, writerName, message, service } = version;
   const changeRows = changes.map((change) => ({ Action: change.action, Path: change.path }));
@@ -56,8 +64,8 @@ export function toVersionJson(version: ComparedVersion): JsonValue {
     ...(message !== undefined && { Message: message }),
     ...(service !== undefined && { Service: service }),
     Key: key,
-    ...(value && { Value: value.toString("base64") }),
-    ...(version.isValueHidden && { ValueHidden: true }),
+    ...(value && !hidesValues && { Value: value.toString("base64") }),
+    ...((version.isValueHidden || (value && hidesValues)) && { ValueHidden: true }),
     ...(count !== undefined && { Count: count }),
     ...(changes.length > 0 && { Changes: changeRows }),
   };

@@ -16,7 +16,7 @@ import {
 } from "./page.ts";
 
 /** These commands show values only on a terminal, which is where a reader types them. */
-const PRINTS_PLAN = /kvorum kv (apply|import|restore|undo) /;
+const PRINTS_PLAN = /kvorum kv (apply|import|restore|undo) |^kvorum kv history /;
 const RETRY_TIMEOUT_MS = 90_000;
 const RETRY_INTERVAL_MS = 500;
 const SERVER_COUNT = 3;

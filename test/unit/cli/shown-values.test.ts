@@ -12,18 +12,19 @@ const run = (line: string, input = "", isTerminal = false) =>
 
 const EXPORT = JSON.stringify([{ key: "db/password", value: btoa("secret-3") }]);
 
-/** Arguments and input with which each command changes `db/password`. */
+/** Arguments and input with which each command changes or shows `db/password`. */
 const SAMPLES: Readonly<Record<string, readonly (readonly [string, string?])[]>> = {
   "kv apply": [
     ["-yes db/ -", "password: secret-3"],
     ["-yes -document db/password -", "a: secret-3"],
   ],
+  "kv history": [["db/"], ["-diff db/"], ["-limit=1 db/password"]],
   "kv import": [["-atomic -", EXPORT]],
   "kv restore": [["-yes -at=INDEX db/"]],
   "kv undo": [["-yes db/password"]],
 };
 
-describe("a command that prints a plan [slow]", () => {
+describe("a command that prints changes [slow]", () => {
   useAclAgent();
 
   /** Writes two versions of a key, and returns the index of the first. */
@@ -47,6 +48,8 @@ describe("a command that prints a plan [slow]", () => {
           ["", true, true],
           [" -hide-values", true, false],
         ] as const) {
+          const flagName = /\w[\w-]*/.exec(options)?.[0];
+          if (flagName && !flags.some((flag) => flag.name === flagName)) continue;
           const line = `${name}${options} ${args.replace("INDEX", await writeVersions())}`;
           const { code, out, err } = await run(line, input, isTerminal);
           assert.equal(code, 0, err);
@@ -54,6 +57,18 @@ describe("a command that prints a plan [slow]", () => {
           assert.equal(/secret-\d/.test(out + err), isShown, `${line}\n${out}${err}`);
         }
     }
+  });
+
+  it("keeps the changed paths of a history, and its values in JSON unless they are hidden", async () => {
+    await writeVersions();
+    const { out, err } = await run("kv history -limit=1 -diff db/password");
+    assert.match(out, /db\/password +~ a\b.*\n +~ a\n/);
+    assert.match(err, /add -hide-values=false/);
+    const readRow = async (option: string) =>
+      JSON.parse((await run(`kv history -format=json${option} db/password`)).out)[0];
+    assert.match(atob((await readRow("")).Value), /secret-2/);
+    const { Value, ValueHidden } = await readRow(" -hide-values");
+    assert.deepEqual([Value, ValueHidden], [undefined, true]);
   });
 
   it("quotes neither an invalid source nor a stray argument without a terminal", async () => {

@@ -126,6 +126,7 @@ export {
 } from "./net/unix-socket.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
 export { deriveUid, PasswdUserDatabase } from "./process/accounts.ts";
+export { runBlocking } from "./process/blocking-run.ts";
 export { moveToHelperCgroup } from "./process/cgroups.ts";
 export { requireInPath } from "./process/executable.ts";
 export { forceExit } from "./process/exit.ts";
@@ -162,5 +163,4 @@ export { getDelayUntilNextPeriodMs, RecurringTask } from "./time/recurring.ts";
 export { InterruptibleSleeper, sleepUnlessAborted, waitAtMost } from "./time/sleep.ts";
 export { computeWorkingSetBytes } from "./usage/cgroup.ts";
 export type * from "./usage/interfaces.ts";
-
 export { readKernelFile } from "./usage/kernel-files.ts";

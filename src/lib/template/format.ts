@@ -93,8 +93,11 @@ function formatOperand(value: TemplateValue, directive: Directive): string {
   if (isTemplateList(value)) return `[${joinWithLengthLimit(value, " ", formatMember)}]`;
   if (isTemplateMap(value))
     return `map[${joinWithLengthLimit(getSortedEntries(value), " ", formatEntry)}]`;
+  const showsNames = verb === "v" && directive.flags.includes("+");
+  const formatField = ([name, field]: readonly [string, TemplateValue]): string =>
+    (showsNames ? `${name}:` : "") + formatMember(field);
   if (isTemplateStruct(value))
-    return `{${joinWithLengthLimit(Object.values(value), " ", formatMember)}}`;
+    return `{${joinWithLengthLimit(Object.entries(value), " ", formatField)}}`;
   const text = formatScalar(value, directive);
   return text === undefined ? `%!${verb}(${describeOperand(value)})` : pad(text, directive);
 }

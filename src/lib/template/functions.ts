@@ -4,11 +4,13 @@ import { formatTemplateValue, sprint, sprintf } from "./format.ts";
 import {
   getGoTypeName,
   getNumericValue,
+  getTypedKey,
   isNil,
   isTemplateInteger,
   isTemplateList,
   isTemplateMap,
   isTruthy,
+  MixedKeyMap,
   type TemplateFunction,
   type TemplateValue,
   ZeroValueMap,
@@ -69,6 +71,11 @@ function getLength(value: TemplateValue): number {
 }
 
 function indexInto(from: TemplateValue, key: TemplateValue): TemplateValue {
+  if (from instanceof MixedKeyMap) {
+    const text = formatTemplateValue(key);
+    const hasSameType = getGoTypeName(getTypedKey(from, text)) === getGoTypeName(key);
+    return hasSameType ? from.get(text) : undefined;
+  }
   if (isTemplateMap(from))
     return from.get(String(key)) ?? (from instanceof ZeroValueMap ? from.zero : "");
   if (typeof from !== "string" && !isTemplateList(from))

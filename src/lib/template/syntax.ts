@@ -179,7 +179,10 @@ class TemplateParser {
     if (word !== "template") {
       const outerLoopDepth = this.#loopDepth;
       this.#loopDepth = 0;
-      this.definitions.set(name, this.#listToEnd(depth + 1));
+      const nodes = this.#listToEnd(depth + 1);
+      // As in Go, a blank definition does not replace an earlier one.
+      const isBlank = nodes.every((node) => node.kind === "text" && node.text.trim() === "");
+      if (!isBlank || !this.definitions.has(name)) this.definitions.set(name, nodes);
       this.#loopDepth = outerLoopDepth;
     }
     if (word === "define") return [];

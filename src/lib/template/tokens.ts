@@ -48,7 +48,7 @@ const TOKEN_PATTERNS: readonly (readonly [TemplateToken["kind"], RegExp])[] = [
   ["character", /'(?:\\.|[^'\\\n])+'/y],
   [
     "number",
-    /[+-]?(?:0[xX][0-9a-fA-F_]+|0[oO][0-7_]+|0[bB][01_]+|(?:\d[\d_]*)?\.?\d+(?:[eE][+-]?\d+)?)/y,
+    /[+-]?(?:0[xX][0-9a-fA-F_]+|0[oO][0-7_]+|0[bB][01_]+|(?:\d[\d_]*(?:\.[\d_]*)?|\.\d[\d_]*)(?:[eE][+-]?\d+)?)/y,
   ],
   ["field", /\.[\p{L}_][\p{L}\p{Nd}_]*/uy],
   ["dot", /\./y],

@@ -25,6 +25,9 @@ export interface TemplateStruct {
   readonly [field: string]: TemplateValue;
 }
 
+/** The order of keys with different types. Go's depends on the build, and is this in consul-template. */
+const KEY_TYPES = ["nil", "string", "int", "float64", "bool"];
+
 export const METHODS: unique symbol = Symbol("methods");
 
 /** A `float64`. Go prints and divides it unlike an integer, even if its value is whole. */
@@ -53,6 +56,18 @@ export class ZeroValueMap extends Map<string, TemplateValue> {
 
 /** A map whose keys are integers, which it stores in decimal. */
 export class IntegerKeyMap extends ZeroValueMap {}
+
+/** A map whose keys can have any type, as in YAML. It stores each key as text. */
+export class MixedKeyMap extends ZeroValueMap {
+  /** The keys that are not strings, by their text. */
+  readonly typedKeys = new Map<string, TemplateValue>();
+}
+
+/** Returns the key that a map stores as `text`. */
+export function getTypedKey(map: TemplateMap, text: string): TemplateValue {
+  if (map instanceof IntegerKeyMap) return Number(text);
+  return map instanceof MixedKeyMap && map.typedKeys.has(text) ? map.typedKeys.get(text) : text;
+}
 
 export function isNil(value: TemplateValue): value is undefined | null {
   return value === undefined || value === null;
@@ -90,11 +105,18 @@ export function isTruthy(value: TemplateValue): boolean {
 }
 
 /** Returns a map's entries in the order in which Go prints and iterates over them. */
-export function getSortedEntries(map: TemplateMap): readonly [string | number, TemplateValue][] {
-  if (!(map instanceof IntegerKeyMap))
-    return [...map].sort(([one], [other]) => (one < other ? -1 : 1));
-  const entries = [...map].map(([key, value]): [number, TemplateValue] => [Number(key), value]);
-  return entries.sort(([one], [other]) => one - other);
+export function getSortedEntries(map: TemplateMap): readonly [TemplateValue, TemplateValue][] {
+  return Array.from(map, ([text, value]): [TemplateValue, TemplateValue] => [
+    getTypedKey(map, text),
+    value,
+  ]).sort(([one], [other]) => compareKeys(one, other));
+}
+
+function compareKeys(one: TemplateValue, other: TemplateValue): number {
+  if (typeof one === "string" && typeof other === "string") return one < other ? -1 : 1;
+  const rank = (key: TemplateValue): number => KEY_TYPES.indexOf(getGoTypeName(key));
+  const toNumber = (key: TemplateValue) => getNumericValue(key) ?? Number(key);
+  return rank(one) - rank(other) || (toNumber(one) < toNumber(other) ? -1 : 1);
 }
 
 export function getGoTypeName(value: TemplateValue): string {

@@ -1,6 +1,7 @@
 // Converts the catalog's JSON to consul-template's structs. `toJSON` prints the fields in this order.
 import {
   METHODS,
+  type TemplateFunction,
   type TemplateStruct,
   type TemplateValue,
   ZeroValueMap,
@@ -22,6 +23,7 @@ interface Instance extends TemplateStruct {
 }
 
 const NO_ADDRESS = { Address: "", Port: 0 };
+const ENTERPRISE_FIELDS = createHiddenFields({ Namespace: "", Partition: "", PeerName: "" });
 
 /** Each row belongs to one query, and so has one decoder. */
 let decodedRows = new WeakMap<JsonObject, TemplateStruct>();
@@ -152,10 +154,24 @@ function decodeCheck(check: JsonObject) {
       GRPC: asString(definition["GRPC"]),
       OSService: asString(definition["OSService"]),
       GRPCUseTLS: definition["GRPCUseTLS"] === true,
+      [METHODS]: createHiddenFields({
+        IntervalDuration: getDuration("Interval"),
+        TimeoutDuration: getDuration("Timeout"),
+        DeregisterCriticalServiceAfterDuration: getDuration("DeregisterCriticalServiceAfter"),
+        SessionName: asString(definition["SessionName"]),
+      }),
     },
     CreateIndex: decodeNumber(check["CreateIndex"]),
     ModifyIndex: decodeNumber(check["ModifyIndex"]),
+    [METHODS]: ENTERPRISE_FIELDS,
   };
+}
+
+/** Creates fields that a template can read, but that `toJSON` omits. */
+function createHiddenFields(
+  fields: Readonly<Record<string, string>>,
+): ReadonlyMap<string, TemplateFunction> {
+  return new Map(Object.entries(fields).map(([name, value]) => [name, () => value]));
 }
 
 /** Returns the worst status of an instance's checks, and `maintenance` before any other. */

@@ -1,6 +1,7 @@
-import { sprintf } from "../../../lib/template/format.ts";
+import { formatTemplateValue, sprintf } from "../../../lib/template/format.ts";
 import {
   getSortedEntries,
+  getTypedKey,
   IntegerKeyMap,
   isNil,
   isTemplateList,
@@ -8,6 +9,7 @@ import {
   isTemplateStruct,
   isTruthy,
   METHODS,
+  MixedKeyMap,
   TemplateFloat,
   type TemplateFunction,
   type TemplateMap,
@@ -25,6 +27,7 @@ import {
   toText,
   toWritableMap,
 } from "./arguments.ts";
+import { NIL_LIST } from "./json.ts";
 
 const INTEGER_MARK = "|int";
 
@@ -86,7 +89,7 @@ export function createScratch(): TemplateStruct {
     ),
     MapValues: define([toText], (name) => {
       const map = values.get(name);
-      return isTemplateMap(map) ? getSortedEntries(map).map(([, value]) => value) : [];
+      return isTemplateMap(map) ? getSortedEntries(map).map(([, value]) => value) : NIL_LIST;
     }),
   };
   return { [Symbol.toStringTag]: "scratch", [METHODS]: new Map(Object.entries(methods)) };
@@ -149,10 +152,10 @@ function buildMetaGroupName(names: string, instance: TemplateStruct): string {
 }
 
 /** Nests values by the segments of their paths. */
-function explode(entries: readonly (readonly [string | number, TemplateValue])[]): TemplateMap {
+function explode(entries: readonly (readonly [TemplateValue, TemplateValue])[]): TemplateMap {
   const root = new ZeroValueMap();
   for (const [path, value] of entries) {
-    const segments = String(path).split("/");
+    const segments = formatTemplateValue(path).split("/");
     const name = segments.pop() ?? "";
     let folder: Map<string, TemplateValue> = root;
     for (const segment of segments) {
@@ -174,6 +177,8 @@ function merge(
 ): TemplateMap {
   for (const [key, value] of source) {
     const old = target.get(key);
+    const typedKey = getTypedKey(source, key);
+    if (target instanceof MixedKeyMap && typedKey !== key) target.typedKeys.set(key, typedKey);
     if (isTemplateMap(old) && isTemplateMap(value)) merge(toWritableMap(old), value, overrides);
     else if (overrides || (!isTruthy(old) && !isNil(value))) target.set(key, value);
   }

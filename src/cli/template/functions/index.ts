@@ -9,12 +9,14 @@ import type { Rendering } from "../inputs/rendering.ts";
 import { define, type FunctionTable, toAny, toText } from "./arguments.ts";
 import { createCatalogFunctions } from "./catalog.ts";
 import { COLLECTION_FUNCTIONS, createScratch } from "./collections.ts";
+import { createHostFunctions } from "./host.ts";
 import { JSON_FUNCTIONS } from "./json.ts";
 import { createKeyFunctions } from "./keys.ts";
 import { NUMBER_FUNCTIONS } from "./numbers.ts";
 import { SPRIG_FUNCTIONS } from "./sprig.ts";
 import { TEXT_FUNCTIONS } from "./text.ts";
 import { formatTimestamp, RFC_3339_LAYOUT } from "./timestamp.ts";
+import { writeToml } from "./toml.ts";
 import { parseYaml } from "./yaml-parse.ts";
 import { writeYaml } from "./yaml-write.ts";
 
@@ -36,6 +38,7 @@ export function createFunctions(context: FunctionContext): ReadonlyMap<string, T
     ...createKeyFunctions(rendering),
     ...createCatalogFunctions(rendering),
     ...createEnvironmentFunctions(context.env),
+    ...createHostFunctions(rendering, context.env),
     ...TEXT_FUNCTIONS,
     ...NUMBER_FUNCTIONS,
     ...COLLECTION_FUNCTIONS,
@@ -43,6 +46,7 @@ export function createFunctions(context: FunctionContext): ReadonlyMap<string, T
     ...SPRIG_FUNCTIONS,
     parseYAML: define([toText], parseYaml),
     toYAML: define([toAny], writeYaml),
+    toTOML: define([toAny], writeToml),
     scratch: define([], () => scratch),
     timestamp: (layout = RFC_3339_LAYOUT) => formatTimestamp(timeMs, toText(layout)),
     file: define([toText], (path) => path && (rendering.read(createFileQuery(path), String) ?? "")),

@@ -16,16 +16,29 @@ import { define, type FunctionTable, toAny, toText } from "./arguments.ts";
 
 const INDENT = "  ";
 
-export const JSON_FUNCTIONS: FunctionTable = {
+export const JSON_FUNCTIONS = {
   parseJSON: define([toText], (text) => (text === "" ? new ZeroValueMap() : parse(text))),
   toJSON: define([toAny], (value) => escapeHtml(write(value))),
   toJSONPretty: define([toAny], (value) => indentJson(escapeHtml(write(value)), INDENT)),
   toUnescapedJSON: define([toAny], write),
   toUnescapedJSONPretty: define([toAny], (value) => indentJson(write(value), INDENT)),
-};
+} satisfies FunctionTable;
 
 /** Go's nil map, which differs from an empty one only in that its JSON is `null`. */
 export class NilMap extends ZeroValueMap {}
+
+/** Go's nil slice, whose JSON is also `null`. */
+export const NIL_LIST: readonly TemplateValue[] = [];
+
+/** Returns nil for invalid JSON. */
+export function tryParseJson(text: string): TemplateValue {
+  try {
+    return fromJson(parseSingleJsonValue(text));
+  } catch (error) {
+    if (error instanceof JsonSyntaxError) return undefined;
+    throw error;
+  }
+}
 
 function parse(text: string): TemplateValue {
   try {
@@ -49,7 +62,7 @@ function fromJson(value: JsonValue | undefined): TemplateValue {
 
 /** Writes compact JSON. The keys of a map are sorted, and the fields of a struct keep their order. */
 function write(value: TemplateValue): string {
-  if (isNil(value) || value instanceof NilMap) return "null";
+  if (isNil(value) || value instanceof NilMap || value === NIL_LIST) return "null";
   if (typeof value === "string") return quote(value);
   if (typeof value === "boolean") return String(value);
   if (isTemplateList(value)) return `[${joinWithLengthLimit(value, ",", write)}]`;

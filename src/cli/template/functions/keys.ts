@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import type { KvPair } from "../../../api/client/index.ts";
 import { mergeLayers, parseLayers, selectLayerKeys } from "../../../api/mirror/index.ts";
 import { fromTemplateBytes } from "../../../lib/template/bytes.ts";
@@ -18,7 +19,8 @@ const keyPairs = new WeakMap<KvPair, { readonly prefix: string; readonly pair: K
 export function createKeyFunctions(rendering: Rendering): FunctionTable {
   const readValue = (query: string): string | undefined => {
     if (query === "") return undefined;
-    const { name, datacenter } = parseKeyQuery(query);
+    const { name: givenName, datacenter } = parseKeyQuery(query);
+    const name = cleanKeyName(givenName);
     const entry = rendering.readKeys({ keys: [name], folders: [] }, datacenter)?.get(name);
     return entry && fromTemplateBytes(entry.value);
   };
@@ -26,6 +28,9 @@ export function createKeyFunctions(rendering: Rendering): FunctionTable {
     define([toText], (query) => {
       if (query === "") return [];
       const { name, datacenter } = parseKeyQuery(query);
+      // consul-template would read the clean prefix, but give each key a wrong name or omit it.
+      if (cleanKeyName(name) !== name)
+        throw new Error('a prefix cannot contain "//", or "." or ".." as a part. Remove it');
       const snapshot = rendering.readKeys({ keys: [], folders: [name] }, datacenter);
       const pairs = (snapshot?.list(name) ?? []).map((entry) => getKeyPair(entry, name));
       const listed = pairs.filter((pair) => includes(pair.Key));
@@ -59,6 +64,11 @@ function parseKeyQuery(query: string): { readonly name: string; readonly datacen
   if (name === undefined)
     throw new Error("expected KEY or KEY@DATACENTER. Parameters after ? are not supported");
   return { name: name === "/" ? "" : name, datacenter };
+}
+
+/** Resolves `//`, `.` and `..`, as does the agent's redirect, which consul-template follows. */
+function cleanKeyName(name: string): string {
+  return posix.normalize(`/${name}`).slice(1);
 }
 
 /** Converts an entry, unless it was last converted for the same prefix. */

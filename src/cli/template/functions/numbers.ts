@@ -9,7 +9,7 @@ import { parseGoBool } from "../../../lib/util/encoding/go-quote.ts";
 import { createTypeError, define, type FunctionTable, toAny, toText } from "./arguments.ts";
 
 const MAX_LOOP_COUNT = 1_000_000;
-const DECIMAL_FLOAT = /^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i;
+export const DECIMAL_FLOAT = /^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i;
 
 /** As in consul-template, the left operand comes last, so that `5 | subtract 2` is 3. */
 export const NUMBER_FUNCTIONS: FunctionTable = {

@@ -4,6 +4,8 @@ import { joinWithLengthLimit } from "../../../lib/template/budget.ts";
 import { toTemplateBytes } from "../../../lib/template/bytes.ts";
 import { formatTemplateValue, sprintf } from "../../../lib/template/format.ts";
 import {
+  getNumericValue,
+  getSortedEntries,
   isNil,
   isTemplateList,
   isTemplateMap,
@@ -30,6 +32,8 @@ const SPECIAL_FLOATS: Readonly<Record<string, string>> = {
 const CHARACTERS_WITH_ESCAPES = '\0\x07\b\t\n\v\f\r\x1b"\\\x85\u2028\u2029';
 const ESCAPE_LETTERS = '0abtnvfre"\\NLP';
 
+type Entry = readonly [key: TemplateValue, value: TemplateValue];
+
 /** Where a value begins: the indentation of its parent, and the length of its line so far. */
 interface Place {
   readonly indent: number;
@@ -54,8 +58,13 @@ function writeItem(item: TemplateValue, indent: number): string {
   return writeBlock(item, column) ?? writeInline(item, { indent, column });
 }
 
-function writeEntry([key, value]: readonly [string, TemplateValue], indent: number): string {
-  const label = `${key.includes("\n") ? quoteWithEscapes(key) : quoteIfNeeded(key)}:`;
+function writeKey(key: TemplateValue): string {
+  if (typeof key !== "string") return writeInline(key, { indent: 0, column: 0 });
+  return key.includes("\n") ? quoteWithEscapes(key) : quoteIfNeeded(key);
+}
+
+function writeEntry([key, value]: Entry, indent: number): string {
+  const label = `${writeKey(key)}:`;
   // A list is not indented below its key.
   const innerIndent = isTemplateList(value) ? indent : indent + INDENT;
   const block = writeBlock(value, innerIndent);
@@ -63,14 +72,23 @@ function writeEntry([key, value]: readonly [string, TemplateValue], indent: numb
   return `${label} ${writeInline(value, { indent, column: indent + [...label].length + 1 })}`;
 }
 
-function listEntries(value: TemplateValue): readonly (readonly [string, TemplateValue])[] {
-  if (isTemplateMap(value)) return [...value].sort(([a], [b]) => compareKeys(a, b));
+function listEntries(value: TemplateValue): readonly Entry[] {
+  if (isTemplateMap(value))
+    return getSortedEntries(value).toSorted(([a], [b]) => compareKeys(a, b));
   if (!isTemplateStruct(value)) return [];
   return Object.entries(value).map(([name, field]) => [name.toLowerCase(), field]);
 }
 
+/** Orders booleans and numbers by their value, before nil and text. */
+function compareKeys(one: TemplateValue, other: TemplateValue): number {
+  if (typeof one === "string" && typeof other === "string") return compareTexts(one, other);
+  const rank = (key: TemplateValue): number => (typeof key === "string" ? 2 : isNil(key) ? 1 : 0);
+  const toNumber = (key: TemplateValue): number => Number(getNumericValue(key) ?? key);
+  return rank(one) - rank(other) || toNumber(one) - toNumber(other);
+}
+
 /** Orders punctuation before numbers and numbers before letters, and numbers by their value. */
-function compareKeys(one: string, other: string): number {
+function compareTexts(one: string, other: string): number {
   const [ours, theirs] = [one.match(/\d+|./gsu) ?? [], other.match(/\d+|./gsu) ?? []];
   const at = ours.findIndex((token, position) => token !== theirs[position]);
   const [a, b] = [ours[at], theirs[at]];

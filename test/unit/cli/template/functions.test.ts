@@ -80,6 +80,13 @@ describe("the functions of kvorum template [slow]", () => {
     await site.assertRefused(/layers\/none/);
   });
 
+  it("runs a plugin only with arguments that have loaded", async (t) => {
+    const script = 'echo \\"[$1]\\" | tee -a $DIR/calls';
+    const site = new TemplateSite(t, `{{ key "app/name" | plugin "sh" "-c" "${script}" "sh" }}`);
+    assert.equal(await site.render(), "[shop]");
+    assert.match(site.read("calls") ?? "", /^(\[shop\]\n)+$/);
+  });
+
   it("never logs a value, whichever function rejects it", async (t) => {
     // These functions take names or a message, which an error has to show.
     const naming = /^(key|safe|layers|file|mustEnv|sprig_fail)/;
@@ -107,6 +114,17 @@ describe("the functions of kvorum template [slow]", () => {
     ['{{ parseInt "9223372036854775808" }}', /not a 64-bit integer/],
     ["{{ divide 0 1 }}", /Division by zero/],
     ['{{ parseYAML "a: [" }}', /invalid YAML at line 1/],
+    ['{{ parseYAML "a: \\"b\\nc" }}', /invalid YAML at line/],
+    ['{{ parseYAML "!!int a" }}', /cannot be read as !!int/],
+    ['{{ parseYAML "!!binary a" }}', /not base64/],
+    ['{{ parseYAML "&a [*a]" }}', /alias/],
+    [`{{ parseYAML "{80: a, '80': b}" }}`, /differ only in their type/],
+    ['{{ ls "app//db" }}', /prefix cannot contain/],
+    ['{{ toTOML (parseJSON "[null]") }}', /TOML has no null/],
+    ['{{ sockaddr "GetNothing" }}', /not a valid address template/],
+    ['{{ plugin "sh" "-c" "echo partial; exit 3" }}', /exit status 3/],
+    ['{{ plugin "/nonexistent" }}', /could not be started \(ENOENT\)/],
+    ['{{ sprig_repeat 100000000 "a" }}', /limit of 16777216 characters/],
     ['{{ mustEnv "UNSET" }}', /UNSET is empty/],
     ['{{ file "/nonexistent" }}', /no such file/],
     ['{{ sprig_fail "no backends" }}', /no backends/],

@@ -22,6 +22,8 @@ const MISSING_FUNCTIONS: readonly (readonly [names: RegExp, reason: string])[] =
   [/^(connect|caRoots|caLeaf)$/, "needs the service mesh, which Kvorum does not have"],
   [/^(peerings|(ex|im)portedServices)$/, "needs peering, which Kvorum does not have"],
   [/^nomad[A-Z]/, "needs Nomad"],
+  [/^partitions$/, "needs the partitions of Consul Enterprise"],
+  [/^writeToFile$/, "would write a file without the check. Give that file a template of its own"],
 ];
 
 export interface TemplateSource {

@@ -32,6 +32,12 @@ export function createTypeError(expected: string, value: TemplateValue): Error {
   return new Error(`wrong type for value; expected ${expected}; got ${getGoTypeName(value)}`);
 }
 
+/** Creates the error for a name that lacks the syntax of its function. */
+export function createQueryError(expected: string, query: string): Error {
+  if (!query.includes("?")) return new Error(`expected ${expected}`);
+  return new Error("Parameters after ? are not supported: they need peering or Consul Enterprise");
+}
+
 export function toAny(value: TemplateValue): TemplateValue {
   return value;
 }

@@ -2,7 +2,7 @@ import type { TemplateValue } from "../../../lib/template/values.ts";
 import { asStrings } from "../../../lib/util/json.ts";
 import { createCatalogQuery, createDatacentersQuery, LOCAL_NODE_QUERY } from "../inputs/queries.ts";
 import type { Rendering } from "../inputs/rendering.ts";
-import { type FunctionTable, toText } from "./arguments.ts";
+import { createQueryError, type FunctionTable, toText } from "./arguments.ts";
 import {
   decodeInstances,
   decodeNodeDetail,
@@ -82,7 +82,6 @@ function parseQuery(
   const [pattern, description] = SYNTAX[name];
   const text = args.map(toText).join(name === "service" ? "|" : "");
   const groups = new RegExp(`^${pattern}$`).exec(text)?.groups;
-  if (groups === undefined)
-    throw new Error(`expected ${description}. Parameters after ? are not supported`);
+  if (groups === undefined) throw createQueryError(description, text);
   return groups;
 }

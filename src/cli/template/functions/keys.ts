@@ -5,7 +5,7 @@ import { fromTemplateBytes } from "../../../lib/template/bytes.ts";
 import { TemplateFloat, type TemplateValue } from "../../../lib/template/values.ts";
 import { SpelledNumber } from "../../../lib/util/encoding/spelled-json.ts";
 import type { Rendering } from "../inputs/rendering.ts";
-import { define, type FunctionTable, toText } from "./arguments.ts";
+import { createQueryError, define, type FunctionTable, toText } from "./arguments.ts";
 import { toSmallestInteger } from "./numbers.ts";
 
 const KEY_QUERY = /^\/*([^@?]+)(?:@([\w.-]+))?$/;
@@ -61,8 +61,7 @@ export function createKeyFunctions(rendering: Rendering): FunctionTable {
 
 function parseKeyQuery(query: string): { readonly name: string; readonly datacenter: string } {
   const [, name, datacenter = ""] = KEY_QUERY.exec(query) ?? [];
-  if (name === undefined)
-    throw new Error("expected KEY or KEY@DATACENTER. Parameters after ? are not supported");
+  if (name === undefined) throw createQueryError("KEY or KEY@DATACENTER", query);
   return { name: name === "/" ? "" : name, datacenter };
 }
 

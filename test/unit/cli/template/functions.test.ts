@@ -104,6 +104,16 @@ describe("the functions of kvorum template [slow]", () => {
   const refused: readonly (readonly [template: string, message: RegExp])[] = [
     ['{{ if false }}{{ secret "a" }}{{ end }}', /in:1:17: function "secret" is not supported/],
     ['{{ define "a" }}{{ len (connect "a") }}{{ end }}', /function "connect" is not supported/],
+    ...Object.entries({
+      Vault: ["secret", "secrets", "pkiCert"],
+      "service mesh": ["connect", "caRoots", "caLeaf"],
+      peering: ["peerings", "exportedServices", "importedServices", 'service "web?peer=a"'],
+      Nomad: ["nomadService", "nomadVar"],
+      "Consul Enterprise": ["partitions"],
+      "a template of its own": ["writeToFile"],
+    }).flatMap(([reason, calls]) =>
+      calls.map((call) => [`{{ ${call} }}`, new RegExp(`not supported: .*${reason}`)] as const),
+    ),
     ["{{ if }}", /in:1: missing value/],
     ["{{ break }}", /outside \{\{range\}\}/],
     ['{{ service "web?ns=a" }}', /Parameters after \? are not supported/],

@@ -94,7 +94,7 @@ export const SERVER_FLAGS: readonly FlagSpec[] = [
   {
     name: "stale",
     kind: "bool",
-    help: "Allows any server to respond, not only the leader. Reads are faster but may be stale. A command that writes refuses it.",
+    help: "Allows any server to respond, not only the leader. Reads are faster but may be stale. A command that writes ignores it.",
   },
 ];
 
@@ -159,15 +159,26 @@ export async function createClientFromFlags(
   if (file !== "" && !flags.has("token")) {
     Client.setTokenSource(client, followTokenFile(file, token));
     client.tokenFile = file;
+    if (token === "") terminal.error(`Warning: the token file ${file} is empty`);
   }
   return client;
 }
 
-/** Returns the token that the flags or the environment name, or an empty string. */
+/**
+ * Returns the token that the flags or the environment name, or an empty string. Rejects with code
+ * `config` if a write's token file is empty, because the agent's default token would then apply.
+ */
 export async function readConnectionToken(flags: FlagSet, env: Environment): Promise<string> {
   const { token = "", tokenFile = "" } = clientOptionsOf(env);
   const file = flags.string("token-file", tokenFile);
-  return flags.string("token", file === "" ? token : await readTokenFile(file));
+  if (file === "") return flags.string("token", token);
+  const stored = await readTokenFile(file);
+  if (stored === "" && flags.refusesEmptyToken && !flags.has("token"))
+    throw new KvorumError(
+      "config",
+      `The token file ${file} is empty. To write without a token, add -token=""`,
+    );
+  return flags.string("token", stored);
 }
 
 /** Returns the TLS settings that the flags or the environment name. */

@@ -13,6 +13,8 @@ export interface CommandDeclaration {
   readonly writes: boolean;
   /** The placeholder of an argument that may be empty, although the command writes. */
   readonly mayBeEmpty?: string;
+  /** Whether the command needs no token because it creates one, so the token file may be empty. */
+  readonly createsFirstToken?: true;
 }
 
 /** What a usage line declares. */

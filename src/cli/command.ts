@@ -14,7 +14,7 @@ import {
   parseFlags,
   UnknownFlagError,
 } from "./flags.ts";
-import { describeIgnoredInput } from "./ignored-input.ts";
+import { createCommandFlags, describeIgnoredInput } from "./ignored-input.ts";
 import { describeUnknownFormat, PRETTY_FORMAT_FLAG } from "./json-format.ts";
 import { compareFlagsByName, formatFlagList, formatHelpText } from "./usage.ts";
 
@@ -61,6 +61,8 @@ export interface Command extends CommandDeclaration {
   readonly argumentMessages?: ArgumentMessages;
   /** A flag that replaces the command's argument. With this flag, the command takes none. */
   readonly argumentFlag?: string;
+  /** Whether stray words cause only a warning. Set it if the command reads, and Consul ignores them. */
+  readonly ignoresStrayWords?: true;
   readonly help: string;
   /** HTTP API connection flags, listed in a separate section of the help. */
   readonly api?: readonly FlagSpec[];
@@ -107,7 +109,7 @@ export async function runCommand(
     return command.flagErrorExitCode ?? 1;
   }
   if (!checkArguments(command, parsed, terminal)) return command.flagErrorExitCode ?? 1;
-  const flags = new FlagSet(parsed);
+  const flags = createCommandFlags(command, parsed);
   const dropped =
     describeIgnoredInput(command, specs, parsed, "-") ??
     (own.includes(PRETTY_FORMAT_FLAG) ? describeUnknownFormat(flags) : undefined);
@@ -143,6 +145,10 @@ function checkArguments(command: Command, parsed: ParsedFlags, terminal: Termina
     return misplaced.length === 0;
   }
 
+  if (command.ignoresStrayWords) {
+    terminal.error(`Warning: ${misplaced.join(" ")} The command runs without the extra words.`);
+    return true;
+  }
   const advice = messages.advice === undefined ? [] : [messages.advice];
   printError(messages.formatTooMany?.(parsed.rest) ?? formatTooMany(syntax, parsed.rest.length));
   terminal.error([...misplaced, ...advice].join(" "));

@@ -177,8 +177,11 @@ function invalid({ name }: FlagSpec, text: string, reason: string): FlagError {
 export class FlagSet {
   readonly rest: readonly string[];
   readonly values: ReadonlyMap<string, FlagValue>;
+  /** Whether an empty token file is an error, rather than a warning. */
+  readonly refusesEmptyToken: boolean;
 
-  constructor({ values, rest }: ParsedFlags) {
+  constructor({ values, rest }: ParsedFlags, refusesEmptyToken = false) {
+    this.refusesEmptyToken = refusesEmptyToken;
     this.values = values;
     this.rest = rest;
   }
@@ -230,6 +233,6 @@ export class FlagSet {
   /** Returns a copy in which a flag is not set. */
   without(name: string): FlagSet {
     const values = new Map([...this.values].filter(([key]) => key !== name));
-    return new FlagSet({ values, rest: this.rest });
+    return new FlagSet({ values, rest: this.rest }, this.refusesEmptyToken);
   }
 }

@@ -1,14 +1,20 @@
-// A command that writes must not run if it would ignore a part of its command line, because the
-// write would then differ from what the user asked for. These rules apply before any request.
+// A command that writes must not run if missing or ignored input would make the write differ from
+// what the user asked for. These rules apply before any request.
 import { getOwnEntry } from "../lib/util/objects.ts";
 import { type CommandDeclaration, type CommandSyntax, parseUsage } from "./arguments.ts";
-import type { FlagSpec, FlagValue, ParsedFlags } from "./flags.ts";
+import { FlagSet, type FlagSpec, type FlagValue, type ParsedFlags } from "./flags.ts";
 import { describeUnconfirmedRoot } from "./keys/whole-store.ts";
 import { OPTION_RULES } from "./option-rules.ts";
 
+/** Returns the flags for a command's handler. A write never relies on a stale read. */
+export function createCommandFlags(command: CommandDeclaration, parsed: ParsedFlags): FlagSet {
+  if (!command.writes) return new FlagSet(parsed);
+  return new FlagSet(parsed, !command.createsFirstToken).without("stale");
+}
+
 /**
- * Returns an error message for an empty name, an overridden option, or an option that has no effect
- * in this combination. `dashes` precede the name of an option in the message.
+ * Returns an error message for an empty name, an overridden option, or a safeguard that has no
+ * effect in this combination. `dashes` precede the name of an option in the message.
  */
 export function describeIgnoredInput(
   command: CommandDeclaration,
@@ -56,16 +62,14 @@ function describeIneffectiveOption(
   dashes: string,
 ): string | undefined {
   const isSet = (name: string): boolean => (values.get(name) ?? false) !== false;
-  if (isSet("stale")) return `The option ${dashes}stale does not apply to ${command}. Omit it`;
-  for (const { options, needs, excludes } of getOwnEntry(OPTION_RULES, command) ?? []) {
-    const option = options.find(isSet);
-    if (option === undefined) continue;
-    const subject = `The option ${dashes}${option}`;
-    const conflict = excludes?.find(isSet);
-    if (conflict !== undefined) return `${subject} has no effect with ${dashes}${conflict}`;
-    if (needs === undefined || needs.some(isSet)) continue;
-    if (needs.length === 0) return `${subject} does not apply to ${command}. Omit it`;
-    return `${subject} needs ${needs.map((name) => dashes + name).join(" or ")}`;
-  }
-  return undefined;
+  const rule = getOwnEntry(OPTION_RULES, command);
+  const option = rule?.options.find(isSet);
+  if (rule === undefined || option === undefined) return undefined;
+  const { needs, excludes, loss } = rule;
+  const subject = `The option ${dashes}${option}`;
+  const conflict = excludes?.find(isSet);
+  if (conflict !== undefined)
+    return `${subject} has no effect with ${dashes}${conflict}, so ${loss}`;
+  if (needs === undefined || isSet(needs)) return undefined;
+  return `${subject} needs ${dashes}${needs}. Otherwise, ${loss}`;
 }

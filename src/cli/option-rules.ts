@@ -1,30 +1,43 @@
-// The combinations in which a command that writes would ignore an option.
+// The combinations in which a command that writes would ignore an option, and so cause a loss.
 
 interface OptionRule {
   readonly options: readonly string[];
-  /** One of these options must be set too. If there are none, the options never apply. */
-  readonly needs?: readonly string[];
+  /** This option must be set too. */
+  readonly needs?: string;
   /** None of these options may be set too. */
   readonly excludes?: readonly string[];
+  /** What would happen if the command ran. A combination that causes no loss needs no rule. */
+  readonly loss: string;
 }
 
+const LOG_OPTION_RULE: OptionRule = {
+  options: ["log-opt"],
+  needs: "log-driver",
+  loss: "the logs would have no such limit or destination",
+};
+
 /** By the command's name. Commands whose messages must match Consul's or Docker's check more. */
-export const OPTION_RULES: Readonly<Record<string, readonly OptionRule[]>> = {
-  "acl apply": [{ options: ["force"], needs: ["prune"] }],
-  "acl set-agent-token": [{ options: ["datacenter"], needs: [] }],
-  "compose exec": [{ options: ["interactive", "tty"], excludes: ["detach"] }],
-  "compose run": [{ options: ["interactive", "tty"], excludes: ["detach"] }],
-  "compose up": [{ options: ["attach-dependencies", "timeout"], excludes: ["detach", "wait"] }],
-  keyring: [{ options: ["format"], needs: ["list", "list-primary"] }],
-  "kv retain": [{ options: ["max-age", "max-size"], excludes: ["off"] }],
-  "kv restore": [{ options: ["key-file"], needs: ["snapshot"] }],
-  "kv undo": [{ options: ["atomic", "change", "message", "yes"], excludes: ["list"] }],
-  lock: [{ options: ["try"], excludes: ["timeout"] }],
-  "operator raft recover": [{ options: ["force"], needs: ["snapshot"] }],
-  "service create": [{ options: ["log-opt"], needs: ["log-driver"] }],
-  "service update": [{ options: ["log-opt"], needs: ["log-driver"] }],
-  "services deregister": [{ options: ["datacenter"], needs: [] }],
-  "services register": [{ options: ["datacenter"], needs: [] }],
-  "tls ca create": [{ options: ["additional-name-constraint"], needs: ["name-constraint"] }],
-  "tls cert create": [{ options: ["additional-ipaddress"], excludes: ["cli"] }],
+export const OPTION_RULES: Readonly<Record<string, OptionRule>> = {
+  "compose up": {
+    options: ["timeout"],
+    excludes: ["detach", "wait"],
+    loss: "a replaced task could be killed earlier",
+  },
+  "kv retain": {
+    options: ["max-age", "max-size"],
+    excludes: ["off"],
+    loss: "the history would end instead of being limited",
+  },
+  "kv restore": {
+    options: ["key-file"],
+    needs: "snapshot",
+    loss: "the values would come from the history instead of a snapshot",
+  },
+  "service create": LOG_OPTION_RULE,
+  "service update": LOG_OPTION_RULE,
+  "tls ca create": {
+    options: ["additional-name-constraint"],
+    needs: "name-constraint",
+    loss: "the CA could sign for any name",
+  },
 };

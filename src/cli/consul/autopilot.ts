@@ -80,6 +80,7 @@ const SETTINGS: readonly (FlagSpec & { readonly member: string })[] = [
 export const autopilotGetConfigCommand: Command = {
   usage: "operator autopilot get-config [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Shows autopilot's settings.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [JSON_FORMAT_FLAG],

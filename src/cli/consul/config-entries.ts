@@ -62,6 +62,7 @@ export const configEntryWriteCommand: Command = {
 export const configEntryReadCommand: Command = {
   usage: "config read -kind KIND -name NAME [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Prints a config entry as JSON.",
   api: API_FLAGS,
   flags: [KIND, NAME, NAMESPACE_FLAG, { ...JSON_FORMAT_FLAG, help: "The output is always json." }],
@@ -81,6 +82,7 @@ export const configEntryReadCommand: Command = {
 export const configEntryListCommand: Command = {
   usage: "config list -kind KIND [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: 'Lists the config entries of a kind. To list the configs of services, use "kvorum config ls".',
   api: API_FLAGS,
   flags: [KIND, NAMESPACE_FLAG, JSON_FORMAT_FLAG],

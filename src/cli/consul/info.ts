@@ -7,6 +7,7 @@ import { JSON_FORMAT_FLAG } from "../json-format.ts";
 export const infoCommand: Command = {
   usage: "info [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Shows statistics for a running agent.",
   api: CLIENT_FLAGS,
   flags: [JSON_FORMAT_FLAG],

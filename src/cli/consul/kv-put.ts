@@ -20,16 +20,18 @@ import { decodeBase64 } from "../base64.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
-import { readBytesArgument } from "../input.ts";
+import { fileExists, readBytesArgument } from "../input.ts";
 
 /** The read only serves a warning, so it must not delay the command for long. */
 const HISTORY_TIMEOUT_MS = 2_000;
+const NO_FILE_MESSAGE =
+  "DATA begins with @, but names no file. To store such a value, pass it on standard input with -";
 
 export const kvPutCommand: Command = {
   usage: "kv put [options] KEY [DATA]",
   writes: true,
   mayBeEmpty: "[DATA]",
-  argumentMessages: { prefix: "Error! " },
+  argumentMessages: { prefix: "Error! ", hidesStray: (_flags, terminal) => !terminal.isOutputTty },
   help: "Writes a key. DATA is a literal value, @FILE to read a file, or - for standard input. If it is omitted, the value is empty.\n\n    $ kvorum kv put config/limit 10\n    $ kvorum kv put config/logo @logo.png\n    $ date | kvorum kv put config/changed -\n\nWith -cas, the key is written only if its ModifyIndex matches -modify-index:\n\n    $ kvorum kv put -cas -modify-index=844 config/limit 11",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
@@ -71,8 +73,15 @@ export const kvPutCommand: Command = {
     try {
       value = await readValue(data, flags, terminal);
     } catch (error) {
-      if (error instanceof FileError)
-        return failCommand(terminal, `Error! Failed to read file: ${error.message}`);
+      if (error instanceof FileError) {
+        // DATA may be a password that begins with @, which must not reach a job's log.
+        const path = data.slice(1);
+        const isShown = terminal.isOutputTty || /^\.{0,2}\//.test(path) || fileExists(path);
+        return failCommand(
+          terminal,
+          `Error! Failed to read file: ${isShown ? error.message : NO_FILE_MESSAGE}`,
+        );
+      }
       if (error instanceof BadRequestError)
         return failCommand(terminal, `Error! Cannot base 64 decode data: ${error.message}`);
       throw error;

@@ -33,6 +33,7 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: "name",
     kind: "string",
+    mayBeEmpty: true,
     help: "Name of the session. By default, it is generated from the command and prefix.",
   },
   { name: "pass-stdin", kind: "bool", help: "Passes standard input to the command." },

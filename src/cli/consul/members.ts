@@ -26,6 +26,7 @@ const ALL_SEGMENTS = "_all";
 export const membersCommand: Command = {
   usage: "members [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Lists the cluster members known to an agent. Exits with 2 if no member matches.",
   api: CLIENT_FLAGS,
   flags: [

@@ -7,6 +7,7 @@ import { failCommand, runWithClient } from "../command-helpers.ts";
 export const monitorCommand: Command = {
   usage: "monitor [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Streams an agent's log, including levels below the agent's configured log level.",
   api: CLIENT_FLAGS,
   flags: [

@@ -9,6 +9,7 @@ import { toDisplayText } from "./acl/format.ts";
 export const autopilotStateCommand: Command = {
   usage: "operator autopilot state [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Shows the leader, the voters and the health of each server.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [PRETTY_FORMAT_FLAG],
@@ -54,6 +55,7 @@ function formatAutopilotState(state: JsonObject): string {
 export const usageInstancesCommand: Command = {
   usage: "operator usage instances [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Counts the services and service instances in the catalog.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [

@@ -8,6 +8,7 @@ import { formatColumns } from "../table.ts";
 export const listPeersCommand: Command = {
   usage: "operator raft list-peers [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Lists the cluster's servers with their leader and voter status.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [JSON_FORMAT_FLAG],

@@ -3,6 +3,7 @@ import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failAs, failCommand, withApiClient } from "../command-helpers.ts";
 import { getDefinitionField, loadServiceDefinitions } from "../definition-files.ts";
+import { requireLocalDatacenter } from "./local-datacenter.ts";
 
 export const servicesDeregisterCommand: Command = {
   usage: "services deregister [options] [FILE...]",
@@ -24,6 +25,7 @@ export const servicesDeregisterCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Error deregistering service" },
       async (client) => {
+        await requireLocalDatacenter(client, flags);
         for (const service of services) {
           const name = getDefinitionField(service, "name");
           const serviceId = getDefinitionField(service, "id") || name;

@@ -6,6 +6,7 @@ import type { Command } from "../command.ts";
 import { failAs, failCommand, withApiClient } from "../command-helpers.ts";
 import { getDefinitionField, loadServiceDefinitions } from "../definition-files.ts";
 import type { FlagSet } from "../flags.ts";
+import { requireLocalDatacenter } from "./local-datacenter.ts";
 
 export const servicesRegisterCommand: Command = {
   usage: "services register [options] [FILE...]",
@@ -16,9 +17,14 @@ until "kvorum services deregister".
     $ kvorum services register web.json`,
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
-    { name: "address", kind: "string", help: "Address of the service." },
+    { name: "address", kind: "string", mayBeEmpty: true, help: "Address of the service." },
     { name: "id", kind: "string", help: "ID of the service. Defaults to -name." },
-    { name: "kind", kind: "string", help: "Kind of service, such as connect-proxy." },
+    {
+      name: "kind",
+      kind: "string",
+      mayBeEmpty: true,
+      help: "Kind of service, such as connect-proxy.",
+    },
     {
       name: "meta",
       kind: "strings",
@@ -32,6 +38,7 @@ until "kvorum services deregister".
     {
       name: "tag",
       kind: "strings",
+      mayBeEmpty: true,
       value: "value",
       help: "Tag to add to the service. May be specified multiple times.",
     },
@@ -61,6 +68,7 @@ until "kvorum services deregister".
     return withApiClient(
       { flags, terminal, errorPrefix: "Error registering service" },
       async (client) => {
+        await requireLocalDatacenter(client, flags);
         for (const service of services) {
           const name = getDefinitionField(service, "name");
           await client

@@ -86,12 +86,14 @@ export const certCreateCommand: Command = {
     {
       name: "additional-dnsname",
       kind: "strings",
+      mayBeEmpty: true,
       value: "name",
       help: "Additional DNS name for the certificate. May be specified multiple times.",
     },
     {
       name: "additional-ipaddress",
       kind: "strings",
+      mayBeEmpty: true,
       value: "ip",
       help: "Additional IP address for the certificate. May be specified multiple times.",
     },
@@ -120,6 +122,7 @@ export const certCreateCommand: Command = {
     {
       name: "node",
       kind: "string",
+      mayBeEmpty: true,
       value: "name",
       help: "Adds NODE.server.DATACENTER.DOMAIN to the certificate. Requires -server.",
     },
@@ -150,12 +153,15 @@ export const certCreateCommand: Command = {
       const { certificate, key } = await issueAgentCertificate(ca, {
         commonName: `${kind}.${datacenterDomain}`,
         dnsNames: [
-          ...flags.strings("additional-dnsname"),
+          ...readNames(flags, "additional-dnsname"),
           ...getNodeDnsNames(flags, datacenterDomain),
           `${kind}.${datacenterDomain}`,
           "localhost",
         ],
-        ipAddresses: kind === "cli" ? [] : [...flags.strings("additional-ipaddress"), "127.0.0.1"],
+        ipAddresses: [
+          ...readNames(flags, "additional-ipaddress"),
+          ...(kind === "cli" ? [] : ["127.0.0.1"]),
+        ],
         usages: KEY_USAGES[kind],
         days: flags.int("days", CERTIFICATE_DAYS),
         now: realClock.wall(),
@@ -168,6 +174,14 @@ export const certCreateCommand: Command = {
     }
   },
 };
+
+/** Returns the values of a repeatable flag without the empty ones, as Consul does. */
+function readNames(flags: FlagSet, flag: string): readonly string[] {
+  return flags
+    .strings(flag)
+    .map((name) => name.trim())
+    .filter((name) => name !== "");
+}
 
 function getNodeDnsNames(flags: FlagSet, datacenterDomain: string): readonly string[] {
   const node = flags.string("node");

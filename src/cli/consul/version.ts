@@ -11,6 +11,7 @@ const PROTOCOL = { Default: 2, Min: 2, Max: 3 } as const;
 export const versionCommand: Command = {
   usage: "version [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Prints the version of Kvorum and the version of Consul that it is compatible with.",
   api: CLIENT_FLAGS,
   flags: [

@@ -11,8 +11,8 @@ import type { Terminal } from "../command.ts";
 import { failCommand } from "../command-helpers.ts";
 import { DEFAULT_CONTEXT } from "../context/store.ts";
 import { withEscapedOutput } from "../escape.ts";
-import { FlagError, FlagSet, HelpRequest } from "../flags.ts";
-import { describeIgnoredInput } from "../ignored-input.ts";
+import { FlagError, type FlagSet, HelpRequest } from "../flags.ts";
+import { createCommandFlags, describeIgnoredInput } from "../ignored-input.ts";
 import { wrapText } from "../usage.ts";
 import { ENGINE_API_PREFIX, EngineApiClient, EngineResponseError } from "./engine-api.ts";
 import { type DockerFlag, parseDockerFlags } from "./flags.ts";
@@ -77,7 +77,7 @@ export async function runDockerCommand(
     }
     const ignored = misplaced[0] ?? describeIgnoredInput(command, specs, parsed, "--");
     if (ignored !== undefined) throw new FlagError(ignored);
-    const flags = new FlagSet(parsed);
+    const flags = createCommandFlags(command, parsed);
     const socket = flags.string("engine-api", getEnvVariable(terminal.env, "ENGINE_API") ?? "");
     const env = {
       ...terminal.env,

@@ -182,8 +182,10 @@ describe("acl apply [slow]", () => {
     const { err } = await succeed(files);
     assert.match(err, /old\.hcl\.bak is not HCL, YAML or JSON/);
     assert.match(err, /no file defines policy .*role shop, binding-rule ci\/deploy.*add -prune/);
-    assert.equal((await apply(files, "-check -prune")).code, 2);
-    await succeed(files, "-yes -prune");
+    await assertRefused(/-prune could delete what it defines/, files, "-yes -prune");
+    const known = { "new.hcl": READ_SHOP };
+    assert.equal((await apply(known, "-check -prune")).code, 2);
+    await succeed(known, "-yes -prune");
     const names = (await listAll()).flat().map(({ Name }) => Name);
     assert.deepEqual(names.sort(), ["builtin/global-read-only", "global-management", "new"]);
   });

@@ -229,14 +229,11 @@ describe("an ACL command with an option that would have no effect [slow]", () =>
         await assertRefused(`${name} -${flag.name}=a -${flag.name}=b${args}`, /only once/);
       if (flags.some((flag) => flag.name === "format"))
         await assertRefused(`${name} -format=yaml${args}`, /-format must be/);
-      await assertRefused(`${name} -stale${args}`, /-stale/);
     }
   });
 
   for (const [line, message] of [
     ["acl policy delete -id a -name b", /only one of -id and -name/],
-    ["acl role read -id a -name b", /only one of -id and -name/],
-    ["acl token read -self -id a", /only one of -id and -self/],
     ["acl token delete -id a -accessor-id b", /only once/],
     ["acl token create -service-identity web:dc1:dc2", /NAME:DATACENTER1,DATACENTER2/],
     ["acl token create -service-identity web:", /NAME:DATACENTER1,DATACENTER2/],
@@ -248,10 +245,9 @@ describe("an ACL command with an option that would have no effect [slow]", () =>
     ["acl token update -id a -policy-name a -append-policy-id b", /Cannot both/],
     ["acl token update -id a -clear roles -merge-roles", /Cannot both/],
     ["acl role update -id a -clear roles", /-clear must be/],
-    ["acl policy update -name a -literal-names", /-literal-names needs -rules/],
+    ["acl binding-rule update -id a -clear description", /-clear must be selector/],
+    ["acl binding-rule update -id a -clear selector -selector b", /only one of/],
     ["acl binding-rule create -method a -bind-vars web", /name=VALUE/],
-    ["acl translate-rules -token-accessor -token-secret a", /only one of/],
-    ["acl set-agent-token -datacenter dc2 agent a", /-datacenter/],
     ["acl set-agent-token agent -token-file=a", /must come before/],
     ["login -method a -bearer-token-file a -token-sink-file a -meta a", /Missing "="/],
   ] as const)

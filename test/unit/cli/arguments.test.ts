@@ -6,6 +6,9 @@ import { runDockerCommand } from "../../../src/cli/docker/command.ts";
 import { kvorum, listCommands, ScriptedAgent } from "./support.ts";
 
 const ALL_COMMANDS = new Map(listCommands());
+/** The commands that only read, and whose counterparts in Consul ignore stray words. */
+const LENIENT_READS =
+  /^((acl .+|config) (list|read|preview)|info|keygen|members|monitor|version|operator (autopilot (get-config|state)|raft list-peers|usage instances))$/;
 
 /** Parses a command's arguments, with a handler that only records whether it was called. */
 async function parse(
@@ -42,7 +45,8 @@ const createArguments = (count: number): string[] => Array<string>(count).fill("
 describe("the arguments of every command", () => {
   it("are accepted only in the numbers that its usage line declares [slow]", async () => {
     for (const [name, { load }] of ALL_COMMANDS) {
-      const { required, maxCount, name: declaredName } = parseUsage((await load()).usage);
+      const command = await load();
+      const { required, maxCount, name: declaredName } = parseUsage(command.usage);
       assert.equal(declaredName, name);
       for (const count of [required.length, Math.min(maxCount, 10)])
         assert.deepEqual(
@@ -54,8 +58,10 @@ describe("the arguments of every command", () => {
         assert.equal((await parse(name, createArguments(required.length - 1))).hasRun, false, name);
       if (!Number.isFinite(maxCount)) continue;
       const { hasRun, err } = await parse(name, [...createArguments(maxCount), "stray"]);
-      assert.match(err, /Unexpected argument "stray"/, name);
-      assert.equal(hasRun, false, name);
+      const shown = name === "acl set-agent-token" ? "at position 3" : '"stray"';
+      assert(err.includes(`Unexpected argument ${shown}`), name);
+      assert.equal(hasRun, LENIENT_READS.test(name), name);
+      assert(!(hasRun && command.writes), name);
     }
   });
 
@@ -68,7 +74,7 @@ describe("the arguments of every command", () => {
       const option = `--${command.flags?.[0]?.name ?? "help"}`;
       const args = createArguments(programIndex ?? Math.max(required.length, 1));
       const { hasRun, err } = await parse(name, [...args, option]);
-      assert.equal(hasRun, false, name);
+      assert.equal(hasRun, LENIENT_READS.test(name), name);
       assert(err.includes(`The option ${option} must come before the arguments.`), name);
     }
   });
@@ -98,7 +104,7 @@ describe("misplaced arguments", () => {
 
   it("escapes control characters in a stray argument", async () => {
     const { err } = await parse("members", ["\u001b[2J\u009b\n"]);
-    assert.match(err, /^Too many .*\nUnexpected argument \P{Cc}+$/u);
+    assert.match(err, /^Warning: Unexpected argument \P{Cc}+$/u);
   });
 
   it("refuses an argument that a flag overrides", async () => {

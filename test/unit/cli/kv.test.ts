@@ -252,7 +252,7 @@ describe("kv put", () => {
     [[], "Error! Missing KEY argument\n"],
     [
       ["a", "b", "c"],
-      'Error! Too many arguments (expected 1 or 2, got 3)\nUnexpected argument "c".\n',
+      "Error! Too many arguments (expected 1 or 2, got 3)\nUnexpected argument at position 3.\n",
     ],
     [["-cas", "a", "b"], "Must specify -modify-index with -cas!\n"],
     [["-acquire", "a", "b"], "Error! Missing -session (required with -acquire and -release)\n"],

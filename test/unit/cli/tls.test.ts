@@ -31,6 +31,7 @@ describe("tls [slow]", () => {
     );
     assert.equal(server.stderr, "");
     run("cert", "create", "-client", "-additional-ipaddress=10.0.0.1", "-additional-dnsname=a.b");
+    run("cert", "create", "-cli", "-additional-ipaddress=10.0.0.2", "-additional-dnsname=");
 
     const ca = certificate("consul-agent-ca.pem");
     for (const [name, names] of [
@@ -42,6 +43,7 @@ describe("tls [slow]", () => {
         "dc1-client-consul-0.pem",
         "DNS:a.b, DNS:client.dc1.consul, DNS:localhost, IP Address:10.0.0.1, IP Address:127.0.0.1",
       ],
+      ["dc1-cli-consul-0.pem", "DNS:cli.dc1.consul, DNS:localhost, IP Address:10.0.0.2"],
     ] as const) {
       const issued = certificate(name);
       assert.equal(issued.checkIssued(ca) && issued.verify(ca.publicKey), true, name);
@@ -80,7 +82,7 @@ describe("tls [slow]", () => {
       0,
     );
     assert.equal(run("cert", "create", "-cli", "-ca=own.pem", "-key=own-key.pem").status, 0);
-    assert.equal(openssl("verify", "-CAfile", "own.pem", "dc1-cli-consul-0.pem"), 0);
+    assert.equal(openssl("verify", "-CAfile", "own.pem", "dc1-cli-consul-1.pem"), 0);
 
     const wrong = run("cert", "create", "-cli", "-ca=own.pem");
     assert.deepEqual(

@@ -190,15 +190,18 @@ export const LATER_OPTIONS: Readonly<Record<string, readonly string[]>> = {
 
 /** The options that ask for what the sample does anyway, or name a case that it does not have. */
 export const SATISFIED_OPTIONS: Readonly<Record<string, readonly string[]>> = {
+  "acl apply": ["force"],
+  "acl policy create": ["literal-names"],
+  "acl policy update": ["literal-names"],
   "acl token update": [
     ...["merge-node-identities", "merge-roles", "merge-service-identities"],
     ...["merge-templated-policies", "upgrade-legacy"],
   ],
   "compose down": ["profile", "remove-orphans"],
-  "compose exec": ["no-tty", "no-TTY"],
+  "compose exec": ["interactive", "no-tty", "no-TTY", "tty"],
   "compose rm": ["volumes"],
-  "compose run": ["no-tty", "no-TTY"],
-  "compose up": ["yes"],
+  "compose run": ["interactive", "no-tty", "no-TTY", "tty"],
+  "compose up": ["attach-dependencies", "yes"],
   init: ["data-dir"],
   "service create": ["no-resolve-image"],
   "service update": ["no-resolve-image"],

@@ -213,7 +213,9 @@ describe("a command that writes [slow]", () => {
     const naming = /(^|-)(name|id|node|service|tag|prefix|session|backup|snapshot|to|from|dir)$/;
     for (const name of WRITERS.keys())
       for (const option of listOptions(getWriter(name))) {
-        const isText = /^(display-name|tls-server-name|.+-tag)$/.test(option.name);
+        const isText =
+          /^(display-name|tls-server-name|.+-tag)$/.test(option.name) ||
+          /^(lock name|services register tag|tls cert create node)$/.test(`${name} ${option.name}`);
         if (isText || !option.kind.startsWith("string")) continue;
         if (!naming.test(option.name) && !/^(datacenter|http-addr)$/.test(option.name)) continue;
         await assertRefused(name, [`--${option.name}=`, ...createArguments(name)], /empty/);
@@ -239,23 +241,45 @@ describe("a command that writes [slow]", () => {
       }
   });
 
-  it("refuses each combination of options that has no effect", async () => {
-    for (const name of WRITERS.keys()) {
+  it("refuses each combination of options that causes a loss, and names the loss", async () => {
+    for (const [name, { options, needs, excludes = [], loss }] of Object.entries(OPTION_RULES)) {
       const known = listOptions(getWriter(name));
       const format = (option: string): string =>
         formatOption(known.find((spec) => spec.name === option) ?? assert.fail(option));
       const args = createArguments(name);
-      if (known.some((option) => option.name === "stale"))
-        await assertRefused(name, ["-stale", ...args], /does not apply/);
-      for (const { options, needs, excludes = [] } of OPTION_RULES[name] ?? [])
-        for (const option of options.map(format)) {
-          for (const other of needs ?? []) format(other);
-          if (needs) await assertRefused(name, [option, ...args], /needs|does not apply/);
-          for (const other of excludes.map(format))
-            await assertRefused(name, [option, other, ...args], /The option/);
-        }
+      for (const option of options.map(format)) {
+        if (needs && format(needs)) await assertRefused(name, [option, ...args], new RegExp(loss));
+        for (const other of excludes.map(format))
+          await assertRefused(name, [option, other, ...args], new RegExp(loss));
+      }
     }
-    for (const name of Object.keys(OPTION_RULES)) getWriter(name);
+  });
+
+  it("accepts -stale, but sends the same requests as without it", async () => {
+    for (const [name, command] of WRITERS) {
+      if (!listOptions(command).some((option) => option.name === "stale")) continue;
+      for (const { args, input } of listSamples(name).slice(0, 1)) {
+        const result = await run([...name.split(" "), "-stale", ...args], input);
+        assert.notDeepEqual(result.writes, [], `${name}: ${result.err}`);
+        assert.doesNotMatch(result.requests.join(" "), /stale/, name);
+      }
+    }
+  });
+
+  it("refuses an empty token file, unless it creates the first token", async () => {
+    const file = join(directory, "empty.token");
+    writeFileSync(file, "\n");
+    for (const [name, command] of WRITERS) {
+      const hasOption =
+        "execute" in command || listOptions(command).some((o) => o.name === "token-file");
+      for (const { args, input } of hasOption ? listSamples(name).slice(0, 1) : []) {
+        // The option --token of this command is a join token.
+        if (name === "swarm join") continue;
+        const result = await run([...name.split(" "), `--token-file=${file}`, ...args], input);
+        assert.match(result.err, /token file .* is empty/, name);
+        assert.equal(result.writes.length > 0, /^(login|acl bootstrap)$/.test(name), name);
+      }
+    }
   });
 
   // A command cannot depend on an option that it never looks up, so it must refuse that option.

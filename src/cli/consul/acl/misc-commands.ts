@@ -4,14 +4,16 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, runWithClient, withApiClient } from "../../command-helpers.ts";
 import { readBytesArgument, readSecretArgument } from "../../input.ts";
+import { requireLocalDatacenter } from "../local-datacenter.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
-import { ACL_API_FLAGS, findConflictingFlags, findMissingFlag } from "./resources.ts";
+import { ACL_API_FLAGS, findMissingFlag, warnOfOverriddenFlag } from "./resources.ts";
 import { TOKEN_RESOURCE_KIND } from "./token.ts";
 import { receiveToken, TOKEN_SINK_FLAG } from "./token-output.ts";
 
 export const aclBootstrapCommand: Command = {
   usage: "acl bootstrap [options] [FILE]",
   writes: true,
+  createsFirstToken: true,
   help: "Creates the initial management token, which has unrestricted access. It can be run only once.\nFILE, or - for standard input, contains the UUID to use as the token's secret.\n\n    $ kvorum acl bootstrap",
   api: ACL_API_FLAGS,
   flags: [...OUTPUT_FLAGS, TOKEN_SINK_FLAG],
@@ -43,7 +45,7 @@ export const setAgentTokenCommand: Command = {
   usage: "acl set-agent-token [options] TYPE TOKEN",
   writes: true,
   mayBeEmpty: "TOKEN",
-  argumentMessages: { prefix: "Error! " },
+  argumentMessages: { prefix: "Error! ", hidesStray: () => true },
   help: "Sets one of an agent's ACL tokens. It survives a restart, unless acl.enable_token_persistence\nis false. TYPE is default (requests without a token), agent (the agent's internal operations),\nrecovery (access to the agent while no server is available), replication, dns, external_checks or\nconfig_file_service_registration. TOKEN may be @FILE, or - for standard input. Only a literal \"\" clears the token.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
   api: ACL_API_FLAGS,
   async run(flags, terminal) {
@@ -52,6 +54,7 @@ export const setAgentTokenCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Failed to set ACL token" },
       async (client) => {
+        await requireLocalDatacenter(client, flags);
         const { headers } = await client.ask(
           "PUT",
           `/v1/agent/token/${AGENT_TOKEN_TYPES.get(kind)}`,
@@ -88,8 +91,7 @@ export const translateRulesCommand: Command = {
   ],
   async run(flags, terminal) {
     const [input = ""] = flags.rest;
-    const error = findConflictingFlags(flags, ["token-accessor", "token-secret"]);
-    if (error !== undefined) return failCommand(terminal, error);
+    warnOfOverriddenFlag({ flags, terminal }, ["token-secret", "token-accessor"]);
     return withApiClient(
       { flags, terminal, errorPrefix: "Failed to translate rules" },
       async (client) => {
@@ -119,6 +121,7 @@ export const translateRulesCommand: Command = {
 export const loginCommand: Command = {
   usage: "login -method NAME -bearer-token-file FILE -token-sink-file FILE [options]",
   writes: true,
+  createsFirstToken: true,
   help: "Exchanges a bearer token for an ACL token using an auth method, and writes the ACL token to a file.\n\n    $ kvorum login -method staff -bearer-token-file staff.jwt -token-sink-file ~/.kvorum-token",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [

@@ -70,8 +70,7 @@ export const policyCreateCommand = createAclCreateCommand(POLICY, {
     $ kvorum acl policy create -name web -rules 'service "web" { policy = "write" }'
     $ kvorum acl policy create -name readers -rules @readers.hcl`,
   flags: [...POLICY_FLAGS, createNameFlag(POLICY)],
-  validate: (flags) =>
-    flags.string("name") ? validateRuleFlags(flags) : "Missing require '-name' flag",
+  validate: (flags) => (flags.string("name") ? undefined : "Missing require '-name' flag"),
   buildBody,
 });
 
@@ -82,7 +81,7 @@ export const policyUpdateCommand = createAclUpdateCommand(POLICY, {
     ...POLICY_FLAGS,
     { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." },
   ],
-  validate: (flags) => validateSelector(POLICY, flags) ?? validateRuleFlags(flags),
+  validate: (flags) => validateSelector(POLICY, flags),
   buildBody,
 });
 
@@ -98,11 +97,6 @@ async function buildBody(
     Datacenters: datacenters.length > 0 ? datacenters : (kept["Datacenters"] ?? []),
     Rules: flags.has("rules") ? await readRules(flags, terminal) : toDisplayText(kept["Rules"]),
   };
-}
-
-function validateRuleFlags(flags: FlagSet): string | undefined {
-  const isUnused = flags.bool("literal-names") && !flags.has("rules");
-  return isUnused ? "The option -literal-names needs -rules" : undefined;
 }
 
 async function readRules(flags: FlagSet, terminal: Terminal): Promise<string> {

@@ -66,7 +66,8 @@ export function createSelectorFlags(kind: AclResourceKind): readonly FlagSpec[] 
   return kind.listedBy === "Name" ? [id, createNameFlag(kind)] : [id];
 }
 
-const SELECTORS = ["id", "name", "self"];
+/** In the order of their precedence. */
+const SELECTORS = ["self", "id", "name"];
 
 /** Aliases that Consul's commands accept for built-in IDs. */
 const BUILT_IN: Readonly<Record<string, string>> = {
@@ -107,6 +108,7 @@ export function createAclListCommand(kind: AclResourceKind): Command {
   return {
     usage: `acl ${kind.subcommand} list [options]`,
     writes: false,
+    ignoresStrayWords: true,
     help: `Lists the ${kind.name.replace(/y$/, "ie")}s of the cluster.`,
     api: ACL_API_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG],
@@ -129,12 +131,14 @@ export function createAclReadCommand(
   return {
     usage: `acl ${kind.subcommand} read [options]`,
     writes: false,
+    ignoresStrayWords: true,
     help: `Prints one ${kind.name}.`,
     api: ACL_API_FLAGS,
     flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...createSelectorFlags(kind), ...extraFlags],
     run: runWithClient(`Error reading ${kind.name}`, async (client, flags, terminal) => {
-      const error = validateSelector(kind, flags) ?? findConflictingFlags(flags, SELECTORS);
+      const error = validateSelector(kind, flags);
       if (error !== undefined) return failCommand(terminal, error);
+      warnOfOverriddenFlag({ flags, terminal }, SELECTORS);
       const path = getPath?.(flags) ?? (await findResource(client, kind, flags)).path;
       return readAclResource(client, kind, path, { flags, terminal });
     }),
@@ -272,6 +276,15 @@ export function findMissingFlag(flags: FlagSet, ...names: readonly string[]): st
 export function findConflictingFlags(flags: FlagSet, names: readonly string[]): string | undefined {
   const [first, second] = names.filter((name) => flags.bool(name) || flags.string(name));
   return second && `Specify only one of -${first} and -${second}`;
+}
+
+/** Warns if a command that reads has several alternative flags, of which the first applies. */
+export function warnOfOverriddenFlag(
+  { flags, terminal }: CommandContext,
+  names: readonly string[],
+): void {
+  const [first, second] = names.filter((name) => flags.bool(name) || flags.string(name));
+  if (second !== undefined) terminal.error(`Warning: -${second} has no effect with -${first}`);
 }
 
 export async function findResource(

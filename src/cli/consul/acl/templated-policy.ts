@@ -36,6 +36,7 @@ const PREVIEW_LAYOUT: AclResourceLayout = {
 export const templatedPolicyListCommand: Command = {
   usage: "acl templated-policy list [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Lists the policy templates.",
   api: ACL_API_FLAGS,
   flags: [PRETTY_FORMAT_FLAG],
@@ -51,6 +52,7 @@ export const templatedPolicyListCommand: Command = {
 export const templatedPolicyReadCommand: Command = {
   usage: "acl templated-policy read -name NAME [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Prints a policy template. With -meta, also prints its rules.",
   api: ACL_API_FLAGS,
   flags: [NAME_FLAG, ...OUTPUT_FLAGS],
@@ -70,6 +72,7 @@ export const templatedPolicyReadCommand: Command = {
 export const templatedPolicyPreviewCommand: Command = {
   usage: "acl templated-policy preview -name NAME [options]",
   writes: false,
+  ignoresStrayWords: true,
   help: "Prints the policy that a template generates.\n\n    $ kvorum acl templated-policy preview -name builtin/service -var name:web",
   api: ACL_API_FLAGS,
   flags: [NAME_FLAG, TEMPLATE_VARIABLE_FLAG, PRETTY_FORMAT_FLAG],

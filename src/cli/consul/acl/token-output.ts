@@ -29,7 +29,11 @@ export async function receiveToken(
   if (path === "") {
     const token = asJsonObject(await send());
     const isShown = secret === "new" || terminal.isOutputTty === true || wantsJson(flags);
-    return isShown ? token : omitSecret(token);
+    if (isShown) return token;
+    terminal.error(
+      "The SecretID is left out, because the output may be a log. To get it, add -format=json",
+    );
+    return omitSecret(token);
   }
   let token: JsonObject = {};
   // The file is opened first, so that a wrong path creates no token.

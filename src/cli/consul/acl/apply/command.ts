@@ -1,5 +1,5 @@
 import type { Client } from "../../../../api/client/index.ts";
-import { getErrorMessage } from "../../../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage } from "../../../../lib/util/errors.ts";
 import type { Command, Terminal } from "../../../command.ts";
 import { failCommand, runWithClient } from "../../../command-helpers.ts";
 import { escapeToSingleLine } from "../../../escape.ts";
@@ -61,9 +61,14 @@ export const aclApplyCommand: Command = {
 
 async function applyDirectory(client: Client, flags: FlagSet, terminal: Terminal): Promise<number> {
   const [directory = ""] = flags.rest;
-  const declared = await readAclFiles(directory, (path) =>
-    terminal.error(`Warning: ${escapeToSingleLine(path)} is not HCL, YAML or JSON, and is ignored`),
-  );
+  const declared = await readAclFiles(directory, (path) => {
+    const problem = `${escapeToSingleLine(path)} is not HCL, YAML or JSON`;
+    if (flags.bool("prune"))
+      throw new BadRequestError(
+        `${problem}, so -prune could delete what it defines. Rename it, or move it away`,
+      );
+    terminal.error(`Warning: ${problem}, and is ignored`);
+  });
   await waitForReplication(client);
   const stored = await readStoredObjects(client);
   const plan = planAclChanges(declared, stored, flags.bool("prune"));

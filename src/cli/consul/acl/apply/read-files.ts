@@ -108,6 +108,12 @@ function parseSections(text: string, file: string): readonly DeclaredObject[] {
   );
 }
 
+/** Reports whether a field is missing, or is null in JSON or YAML. */
+function isAbsent(node: unknown): boolean {
+  if (!isScalar(node)) return node === undefined;
+  return node.type === "PLAIN" && /^(null|Null|NULL|~)?$/.test(String(node.value ?? ""));
+}
+
 /** The fields of one object in a file. Each method throws `BadRequestError` with a position. */
 class Fields {
   readonly #source: SourceFile;
@@ -127,13 +133,14 @@ class Fields {
 
   readText(field: string): string {
     const node = this.#get(field);
-    return node === undefined ? "" : this.#toText(field, node);
+    const text = node === undefined ? "" : this.#toText(field, node);
+    return isAbsent(node) ? "" : text;
   }
 
   /** Reads a field that must be present. Only quotes make its value empty. */
   requireText(field: string): string {
     const node = this.#get(field);
-    if (node === undefined || (isScalar(node) && node.type === "PLAIN" && !node.value))
+    if (isAbsent(node))
       this.#source.fail(node ?? this.#node, `${this.#name} needs a value for "${field}"`);
     return this.#toText(field, node);
   }

@@ -3,7 +3,7 @@ import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failAs, failCommand, withApiClient } from "../command-helpers.ts";
 import { getDefinitionField, loadServiceDefinitions } from "../definition-files.ts";
-import { requireLocalDatacenter } from "./local-datacenter.ts";
+import { requireLocalDatacenter } from "../local-datacenter.ts";
 
 export const servicesDeregisterCommand: Command = {
   usage: "services deregister [options] [FILE...]",

@@ -6,7 +6,7 @@ import type { Command } from "../command.ts";
 import { failAs, failCommand, withApiClient } from "../command-helpers.ts";
 import { getDefinitionField, loadServiceDefinitions } from "../definition-files.ts";
 import type { FlagSet } from "../flags.ts";
-import { requireLocalDatacenter } from "./local-datacenter.ts";
+import { requireLocalDatacenter } from "../local-datacenter.ts";
 
 export const servicesRegisterCommand: Command = {
   usage: "services register [options] [FILE...]",

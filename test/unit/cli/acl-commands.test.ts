@@ -153,6 +153,13 @@ describe("the commands that update ACLs [slow]", () => {
     }
   });
 
+  it("remove a lifetime and all rules when that is explicit", async () => {
+    const updateMethod = await createSample("auth-method");
+    assert.deepEqual(await updateMethod("-max-token-ttl=0s"), { MaxTokenTTL: undefined });
+    const updatePolicy = await createSample("policy");
+    assert.deepEqual(await updatePolicy("-rules=# none"), { Rules: "# none" });
+  });
+
   it("keep the rules of a legacy token, unless it is upgraded on purpose", async () => {
     const { ID } = await json("PUT acl/create", { Rules: 'key "" { policy = "write" }' });
     const { AccessorID } = await json("GET acl/token/self", undefined, ID);

@@ -53,6 +53,7 @@ describe("the CLI [slow]", () => {
     assert.deepEqual([read.code, read.out], [0, "dc1\n"]);
     assert.match(read.err, /^Warning: the token file .* is empty/);
     assert.equal((await run(`kv put ${option} -token=${ROOT} a 1`)).code, 0);
+    assert.match((await run(`kv put ${option} -token= a 1`)).err, /Permission denied/);
   });
 
   it("prunes no ACLs if a file is skipped or empty", async () => {

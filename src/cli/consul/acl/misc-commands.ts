@@ -4,7 +4,7 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, runWithClient, withApiClient } from "../../command-helpers.ts";
 import { readBytesArgument, readSecretArgument } from "../../input.ts";
-import { requireLocalDatacenter } from "../local-datacenter.ts";
+import { requireLocalDatacenter } from "../../local-datacenter.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
 import { ACL_API_FLAGS, findMissingFlag, warnOfOverriddenFlag } from "./resources.ts";
 import { TOKEN_RESOURCE_KIND } from "./token.ts";

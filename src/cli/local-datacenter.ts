@@ -1,8 +1,8 @@
-import type { Client } from "../../api/client/index.ts";
-import { BadRequestError } from "../../lib/util/errors.ts";
-import { isJsonArray } from "../../lib/util/json.ts";
-import { failAs } from "../command-helpers.ts";
-import type { FlagSet } from "../flags.ts";
+import type { Client } from "../api/client/index.ts";
+import { BadRequestError } from "../lib/util/errors.ts";
+import { isJsonArray } from "../lib/util/json.ts";
+import { failAs } from "./command-helpers.ts";
+import type { FlagSet } from "./flags.ts";
 
 /**
  * Rejects if `-datacenter` is not the agent's own. A command that changes one agent cannot be

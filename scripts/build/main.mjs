@@ -46,8 +46,8 @@ const PASSWORD_WORKER = "password-worker.mjs";
 const PROXY = "proxy.mjs";
 /** The process that answers the DNS queries of containers. */
 const DNS_PROXY = "dns-proxy.mjs";
-/** The process that stops the command of a `kvorum lock` that was killed. */
-const LOCK_WATCHDOG = "lock-watchdog.mjs";
+/** Stops the program of a command that was killed or suspended. */
+const WATCHDOG = "watchdog.mjs";
 /** The AWS SDK, which all bundles share and load on demand. */
 const AWS_SDK = "aws-sdk.cjs";
 /** Licenses of the bundled packages. */
@@ -234,7 +234,7 @@ const [agent, cli, quick, library, awsSdk, worker, passwordWorker, ...helpers] =
   ...[
     "src/workloads/agent/network/proxy-process/main.ts",
     "src/workloads/daemon/dns-proxy/main.ts",
-    "src/cli/program/watchdog-main.ts",
+    "src/lib/platform/foreground/watchdog-main.ts",
   ].map((entry) =>
     build({
       ...options,
@@ -271,8 +271,8 @@ put(agent.name, agent.contents);
 put(AWS_SDK, awsSdk.outputFiles[0].contents);
 put(VOLUME_WORKER, worker.outputFiles[0].contents);
 put(PASSWORD_WORKER, passwordWorker.outputFiles[0].contents);
-const [proxy, dnsProxy, lockWatchdog] = helpers;
-put(LOCK_WATCHDOG, lockWatchdog.outputFiles[0].contents);
+const [proxy, dnsProxy, watchdog] = helpers;
+put(WATCHDOG, watchdog.outputFiles[0].contents);
 put(DNS_PROXY, dnsProxy.outputFiles[0].contents);
 put(PROXY, proxy.outputFiles[0].contents);
 for (const name of [LOADER, CHUNK_LOADER])

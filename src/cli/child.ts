@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
 import { Timer } from "../lib/platform/dial/index.ts";
+import type { ExitStatus } from "../lib/platform/index.ts";
 import { toFileError } from "../lib/util/file-error.ts";
 import { selectShell, withNestedShellLevel } from "../lib/util/shell.ts";
 
@@ -24,6 +25,8 @@ export interface ChildProcessOptions {
   readonly input: "none" | "inherit" | Uint8Array;
   /** Receives the child's standard output and standard error, which it otherwise inherits. */
   readonly onOutput?: ((chunk: Buffer) => void) | undefined;
+  /** Further file descriptors that the child inherits under the same numbers. */
+  readonly descriptors?: readonly number[];
 }
 
 /** Success, or a failure with a Go-style error message. `exitCode` is what a shell would report. */
@@ -52,16 +55,20 @@ export function startChildProcess({
   env,
   input,
   onOutput,
+  descriptors = [],
 }: ChildProcessOptions): ChildProcessHandle {
   const program = shell ? selectShell(env) : (words[0] ?? "");
   const args = shell ? ["-c", words.join(" ")] : words.slice(1);
   const stdin = input === "inherit" ? "inherit" : input === "none" ? "ignore" : "pipe";
   const output = onOutput === undefined ? "inherit" : "pipe";
+  const further = Array.from({ length: Math.max(2, ...descriptors) - 2 }, (_, index) =>
+    descriptors.includes(index + 3) ? index + 3 : ("ignore" as const),
+  );
   let child: ChildProcess;
   try {
     child = spawn(program, args, {
       env: stdin === "pipe" ? withNestedShellLevel(env) : { ...env },
-      stdio: [stdin, output, output],
+      stdio: [stdin, output, output, ...further],
       detached: input !== "inherit",
     });
   } catch (error) {
@@ -96,23 +103,23 @@ function captureOutput(child: ChildProcess, onOutput: (chunk: Buffer) => void): 
 function waitForExit(child: ChildProcess, program: string): Promise<ChildProcessResult> {
   return new Promise((resolve) => {
     child.on("error", (error) => resolve(describeStartFailure(error, program)));
-    child.on(
-      child.stdout ? "close" : "exit",
-      (code: number | null, signal: NodeJS.Signals | null) => {
-        if (code === 0) resolve({ kind: "done", exitCode: 0 });
-        else
-          resolve({
-            kind: "failed",
-            exitCode: code ?? SIGNAL_EXIT_BASE + (signal ? constants.signals[signal] : 0),
-            wasKilled: code === null,
-            reason: code === null ? `signal: ${describeSignal(signal)}` : `exit status ${code}`,
-          });
-      },
+    child.on(child.stdout ? "close" : "exit", (code: number | null, name: NodeJS.Signals) =>
+      resolve(describeExit(code === null ? { signal: constants.signals[name] } : { code })),
     );
   });
 }
 
-function describeStartFailure(error: Error, program: string): ChildProcessResult {
+export function describeExit(status: ExitStatus): ChildProcessResult {
+  if ("signal" in status) {
+    const reason = `signal: ${describeSignal(status.signal)}`;
+    return { kind: "failed", exitCode: SIGNAL_EXIT_BASE + status.signal, wasKilled: true, reason };
+  }
+  const { code } = status;
+  if (code === 0) return { kind: "done", exitCode: 0 };
+  return { kind: "failed", exitCode: code, wasKilled: false, reason: `exit status ${code}` };
+}
+
+export function describeStartFailure(error: Error, program: string): ChildProcessResult {
   const isMissing = "code" in error && error.code === "ENOENT";
   return {
     kind: "not-started",
@@ -133,13 +140,14 @@ function killGroup(child: ChildProcess, signal: NodeJS.Signals): void {
   }
 }
 
-function describeSignal(signal: NodeJS.Signals | null): string {
-  const names: Partial<Record<NodeJS.Signals, string>> = {
+function describeSignal(signal: number): string {
+  const names: Readonly<Record<string, string>> = {
     SIGKILL: "killed",
     SIGTERM: "terminated",
     SIGINT: "interrupt",
     SIGHUP: "hangup",
     SIGSEGV: "segmentation fault",
   };
-  return signal === null ? "unknown" : (names[signal] ?? signal);
+  const [name] = Object.entries(constants.signals).find(([, number]) => number === signal) ?? [];
+  return name === undefined ? `signal ${signal}` : (names[name] ?? name);
 }

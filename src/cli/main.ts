@@ -38,15 +38,14 @@ const ALTERNATIVES: Readonly<Record<string, string>> = {
 
 /** Runs a command line, without the program name. Sets `process.exitCode` instead of exiting. */
 export async function main(argv: readonly string[]): Promise<void> {
+  // The terminal reads the original arguments, which the redaction overwrites.
+  const terminal = createProcessTerminal({ outlivesOutput: argv[0] === "agent" });
   redactProcessTitle(argv);
   leaveRemovedDirectory();
   installGoSignalDefaults();
   // SIGHUP reloads an agent's configuration, so it must not kill an agent that is still loading.
   if (argv[0] === "agent") process.on("SIGHUP", () => undefined);
-  process.exitCode = await runCli(
-    argv,
-    createProcessTerminal({ outlivesOutput: argv[0] === "agent" }),
-  );
+  process.exitCode = await runCli(argv, terminal);
 }
 
 /**

@@ -1,4 +1,5 @@
 import { fstatSync, writeSync } from "node:fs";
+import { getInheritedState } from "../lib/platform/index.ts";
 import { toFileError } from "../lib/util/file-error.ts";
 import type { InterruptSignal, Terminal } from "./command.ts";
 import { isSighupIgnored } from "./signals.ts";
@@ -26,7 +27,7 @@ export function createProcessTerminal({
     if (outputError !== undefined) process.exitCode ||= 1;
   });
   return {
-    env: process.env,
+    env: getInheritedState().env,
     isOutputTty: !isFile(1) && process.stdout.isTTY === true,
     write: output,
     print: (line) => output(`${line}\n`),

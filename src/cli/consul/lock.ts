@@ -3,15 +3,17 @@ import { acquireLock, type Client, type HeldLock } from "../../api/client/index.
 import { createTimeoutSignal, realClock } from "../../lib/platform/index.ts";
 import { waitForAbort } from "../../lib/util/async/abort.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { selectShell } from "../../lib/util/shell.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { startChildProcess } from "../child.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
-import { STOP_GRACE_MS, stopProcessTree } from "../program/process-tree.ts";
-import { startWatchdog } from "../program/watchdog.ts";
+import { INTERRUPTS } from "../program/signal-relay.ts";
+import { SupervisedProgram } from "../program/supervised-program.ts";
 
 const CHILD_FAILED = 2;
+/** Grace period between SIGTERM and SIGKILL. Matches Consul. */
+const STOP_GRACE_MS = 5_000;
 const NS_PER_MS = 1_000_000n;
 
 const FLAGS: readonly FlagSpec[] = [
@@ -86,8 +88,7 @@ class LockRun {
   readonly #terminal: Terminal;
   readonly #prefix: string;
   readonly #words: readonly string[];
-  /** Aborted when the user interrupts the command. */
-  readonly #stop = new AbortController();
+  readonly #program: SupervisedProgram;
 
   constructor(client: Client, flags: FlagSet, terminal: Terminal) {
     this.#client = client;
@@ -95,10 +96,20 @@ class LockRun {
     this.#terminal = terminal;
     this.#prefix = (flags.rest[0] ?? "").replace(/^\//, "");
     this.#words = flags.rest.slice(1);
+    const inShell = [selectShell(terminal.env), "-c", this.#words.join(" ")];
+    this.#program = new SupervisedProgram({
+      words: flags.bool("shell", true) ? inShell : this.#words,
+      input: flags.bool("pass-stdin") ? "inherit" : "none",
+      killTimeoutMs: STOP_GRACE_MS,
+      stopSignals: INTERRUPTS,
+      terminal,
+      log: (message) => terminal.error(message),
+      onStartFailure: (reason) => terminal.error(`Error starting handler: ${reason}`),
+    });
   }
 
   async run(): Promise<number> {
-    using _ = this.#terminal.onInterrupt(() => this.#stop.abort());
+    using _ = this.#program;
     const limit = this.#flags.int("n", 1);
     const name = this.#flags.string(
       "name",
@@ -133,8 +144,11 @@ class LockRun {
 
   #createWaitSignal(): AbortSignal {
     const timeout = this.#flags.big("timeout") ?? this.#flags.big("try") ?? 0n;
-    if (timeout === 0n) return this.#stop.signal;
-    return AbortSignal.any([this.#stop.signal, createTimeoutSignal(Number(timeout / NS_PER_MS))]);
+    if (timeout === 0n) return this.#program.stopped;
+    return AbortSignal.any([
+      this.#program.stopped,
+      createTimeoutSignal(Number(timeout / NS_PER_MS)),
+    ]);
   }
 
   /**
@@ -143,38 +157,25 @@ class LockRun {
    */
   async #runChild(lock: HeldLock): Promise<boolean> {
     this.#printVerbose("Starting handler");
-    using watchdog = startWatchdog((error) =>
-      this.#terminal.error(`Warning: the lock's watchdog failed: ${error.message}`),
-    );
-    const { pid, ended } = startChildProcess({
-      words: this.#words,
-      shell: this.#flags.bool("shell", true),
-      env: {
-        ...this.#terminal.env,
-        ...watchdog.env,
-        CONSUL_LOCK_HELD: "true",
-        KVORUM_LOCK_HELD: "true",
-        KVORUM_LOCK_FENCING_TOKEN: String(lock.fencingToken),
-      },
-      input: this.#flags.bool("pass-stdin") ? "inherit" : "none",
+    const program = this.#program;
+    lock.watchLease((remainingMs) => program.setDeadline(remainingMs + STOP_GRACE_MS));
+    const ended = program.runOnce({
+      ...this.#terminal.env,
+      CONSUL_LOCK_HELD: "true",
+      KVORUM_LOCK_HELD: "true",
+      KVORUM_LOCK_FENCING_TOKEN: String(lock.fencingToken),
     });
-    if (pid !== undefined)
-      lock.watchLease((remainingMs) => watchdog.arm(pid, remainingMs + STOP_GRACE_MS));
     const first = await Promise.race([
       ended,
       waitForAbort(lock.lost).then(() => "Lock lost"),
-      waitForAbort(this.#stop.signal).then(() => "Shutdown triggered"),
+      waitForAbort(program.stopped).then(() => "Shutdown triggered"),
     ]);
     if (lock.lost.aborted)
       this.#terminal.error("The lock was lost, so the command is being stopped");
     if (typeof first === "string") this.#printVerbose(`${first}, killing child`);
-    else if (first.kind !== "done")
-      this.#terminal.error(
-        `Error ${first.kind === "failed" ? "running" : "starting"} handler: ${first.reason}`,
-      );
-    // A command that exits may have started a daemon. A killed shell leaves its actual work behind.
-    const isUnfinished = typeof first === "string" || (first.kind === "failed" && first.wasKilled);
-    if (isUnfinished && pid !== undefined) await stopProcessTree(pid, STOP_GRACE_MS);
+    else if (first.kind === "failed")
+      this.#terminal.error(`Error running handler: ${first.reason}`);
+    if (first === "Lock lost") program.stop();
     return (await ended).kind !== "done";
   }
 

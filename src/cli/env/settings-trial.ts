@@ -99,6 +99,8 @@ export class SettingsTrial implements Disposable {
       `The program failed after a change of ${formatNames(names)} (${reason}). ` +
         "Using the previous settings until the next change",
     );
+    // A further change may have arrived while the program's descendants were stopping.
+    this.update(this.#latest);
     return { variables: fallback, fallback: undefined };
   }
 

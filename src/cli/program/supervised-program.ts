@@ -1,22 +1,29 @@
 import { constants } from "node:os";
+import { fileURLToPath } from "node:url";
 import type { Environment } from "../../api/client/index.ts";
-import { realClock, SystemRandom } from "../../lib/platform/index.ts";
 import {
-  type ChildProcessHandle,
-  type ChildProcessResult,
-  SIGNAL_EXIT_BASE,
-  startChildProcess,
-} from "../child.ts";
+  getInheritedState,
+  hasLeftProcessGroup,
+  loadNativeCalls,
+  ProcessTree,
+  readSystemClockMs,
+  realClock,
+  SystemRandom,
+  Watchdog,
+} from "../../lib/platform/index.ts";
+import { type ChildProcessResult, SIGNAL_EXIT_BASE } from "../child.ts";
 import type { Terminal } from "../command.ts";
-import { stopProcessTree } from "./process-tree.ts";
-import { startWatchdog } from "./watchdog.ts";
+import { isSighupIgnored } from "../signals.ts";
+import { type LaunchedProgram, launchProgram } from "./launch.ts";
+import { type Delivery, SignalRelay } from "./signal-relay.ts";
 
-const INTERRUPTS: readonly NodeJS.Signals[] = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM"];
-const OTHER_SIGNALS: readonly NodeJS.Signals[] = ["SIGUSR1", "SIGUSR2", "SIGWINCH"];
+const EXIT_REQUESTS: readonly NodeJS.Signals[] = ["SIGINT", "SIGQUIT", "SIGTERM"];
 
 export interface ProgramOptions {
   /** The executable and its arguments. No shell reads them. */
   readonly words: readonly string[];
+  /** The program's standard input. Defaults to that of this process. */
+  readonly input?: "inherit" | "none" | undefined;
   /** Asks the program and its descendants to exit. Defaults to SIGTERM. */
   readonly killSignal?: NodeJS.Signals | undefined;
   /** The time between `killSignal` and SIGKILL. */
@@ -31,6 +38,8 @@ export interface ProgramOptions {
   readonly signalHandlers?: ReadonlyMap<NodeJS.Signals, () => void> | undefined;
   readonly terminal: Terminal;
   readonly log: (message: string) => void;
+  /** Reports why the program could not be started. By default, `log` does. */
+  readonly onStartFailure?: ((reason: string) => void) | undefined;
 }
 
 export type ProgramExit = ChildProcessResult & {
@@ -38,30 +47,41 @@ export type ProgramExit = ChildProcessResult & {
   readonly isRestartDue: boolean;
 };
 
+/** One start of the program. */
+interface Instance {
+  readonly child: LaunchedProgram;
+  readonly tree: ProcessTree;
+  readonly watchdog: Watchdog;
+  hasEnded: boolean;
+  /** Resolves when the program and its descendants have exited. */
+  stopping?: Promise<void>;
+}
+
 /**
  * Runs a program on behalf of a command: forwards signals to it, restarts or reloads it on request,
  * and stops its descendants with it. Handles signals from its construction to its disposal.
  */
 export class SupervisedProgram implements Disposable {
   readonly #options: ProgramOptions;
-  readonly #subscriptions: Disposable[] = [];
+  readonly #killSignal: NodeJS.Signals;
+  readonly #relay: SignalRelay;
   readonly #stop = new AbortController();
   #stopExitCode = 0;
-  #child: ChildProcessHandle | undefined;
+  #hasStarted = false;
+  #instance: Instance | undefined;
+  /** The descendants that the last program has left running. */
+  #leftovers: ProcessTree | undefined;
+  /** Whether `refresh` has been called since `runOnce` was given its environment. */
+  #isEnvironmentStale = false;
   #splay: Disposable | undefined;
-  /** Resolves when the program and its descendants have exited. */
-  #stopping: Promise<void> | undefined;
+  #deadline: number | undefined;
 
   constructor(options: ProgramOptions) {
     this.#options = options;
-    const { terminal, stopSignals = [], signalHandlers = new Map() } = options;
-    const handle = (signal: NodeJS.Signals): void => this.#handleSignal(signal);
-    this.#subscriptions.push(terminal.onInterrupt(handle));
-    for (const signal of new Set([...OTHER_SIGNALS, ...stopSignals, ...signalHandlers.keys()])) {
-      if (INTERRUPTS.includes(signal)) continue;
-      process.on(signal, handle);
-      this.#subscriptions.push({ [Symbol.dispose]: () => void process.off(signal, handle) });
-    }
+    const { terminal, killSignal = "SIGTERM", stopSignals = [], signalHandlers } = options;
+    this.#killSignal = killSignal;
+    const ownSignals = [...stopSignals, ...(signalHandlers?.keys() ?? [])];
+    this.#relay = new SignalRelay(terminal, ownSignals, (signal) => this.#handleSignal(signal));
   }
 
   /** Aborts when a signal or `stop` asks the program to stop. No program starts after that. */
@@ -74,9 +94,10 @@ export class SupervisedProgram implements Disposable {
     return this.#stopExitCode;
   }
 
-  /** Whether the running program has been told to exit, for a restart or for good. */
+  /** Whether the program is ending, or has been told to exit for a restart or for good. */
   get isStopping(): boolean {
-    return this.#stopping !== undefined || this.stopped.aborted;
+    const { hasEnded = false, stopping } = this.#instance ?? {};
+    return hasEnded || stopping !== undefined || this.stopped.aborted;
   }
 
   /** The signal that `refresh` sends, or `undefined` if it restarts the program. */
@@ -94,27 +115,30 @@ export class SupervisedProgram implements Disposable {
 
   /** Runs the program until it ends. `env` is its complete environment. */
   async runOnce(env: Environment): Promise<ProgramExit> {
-    if (this.stopped.aborted)
-      return {
-        kind: "not-started",
-        reason: "interrupted",
-        exitCode: this.#stopExitCode,
-        isRestartDue: false,
-      };
-    const { words, log } = this.#options;
-    using watchdog = startWatchdog(({ message }) =>
-      log(`The watchdog failed, so SIGKILL would not stop the program: ${message}`),
-    );
-    this.#child = startChildProcess({ words, shell: false, env, input: "inherit" });
-    watchdog.arm(this.#child.pid ?? 0, Number.POSITIVE_INFINITY);
-    const result = await this.#child.ended;
-    if (result.kind === "not-started") log(`Failed to start the program: ${result.reason}`);
-    this.#child = undefined;
-    this.#cancelSplay();
-    await this.#stopping;
-    const isRestartDue = this.#stopping !== undefined && !this.stopped.aborted;
-    this.#stopping = undefined;
-    return { ...result, isRestartDue };
+    const { words, input = "inherit", killTimeoutMs, log } = this.#options;
+    this.#isEnvironmentStale = false;
+    await this.#leftovers?.stop(this.#killSignal, killTimeoutMs);
+    const calls = await loadNativeCalls();
+    this.#relay.prepare(calls);
+    const tree = new ProcessTree();
+    using watchdog = new Watchdog({
+      main: fileURLToPath(new URL("./watchdog.mjs", import.meta.url)),
+      tree,
+      killSignal: this.#killSignal,
+      ignoredSignals: this.#relay.signals,
+      onError: ({ message }) =>
+        log(`The watchdog failed, so SIGKILL would not stop the program: ${message}`),
+    });
+    await this.#relay.settle();
+    if (this.stopped.aborted) {
+      const exitCode = this.#stopExitCode;
+      return { kind: "not-started", reason: "interrupted", exitCode, isRestartDue: false };
+    }
+    const child = launchProgram(calls, { words, env, input, mark: tree.mark });
+    if (child.pid !== undefined) tree.add(child.pid);
+    watchdog.updateTree();
+    if (this.#deadline !== undefined) watchdog.setDeadline(this.#deadline);
+    return await this.#supervise({ child, tree, watchdog, hasEnded: false });
   }
 
   /**
@@ -122,51 +146,96 @@ export class SupervisedProgram implements Disposable {
    * program is running, because the next start sees the change.
    */
   refresh(): void {
-    if (this.#child === undefined || this.isStopping || this.#splay !== undefined) return;
+    this.#isEnvironmentStale = true;
+    const instance = this.#instance;
+    if (instance === undefined || this.isStopping || this.#splay !== undefined) return;
     const { splayMs = 0, reloadSignal } = this.#options;
     const apply = (): void => {
       this.#splay = undefined;
       if (this.isStopping) return;
-      if (reloadSignal === undefined) this.#stopTree();
-      else this.#child?.kill(reloadSignal);
+      if (reloadSignal === undefined) this.#stopTree(instance);
+      else instance.child.kill(reloadSignal);
     };
     if (splayMs < 1) apply();
     else this.#splay = realClock.after(new SystemRandom().int(Math.floor(splayMs)), apply);
   }
 
-  /** Stops the program and its descendants for good. `run` and `runOnce` return when all are gone. */
+  /** Stops the program and its descendants for good. `run` and `runOnce` wait for all of them. */
   stop(): void {
     this.#stop.abort();
-    this.#stopTree();
+    if (this.#instance !== undefined) this.#stopTree(this.#instance);
+  }
+
+  /**
+   * Has the program and its descendants killed after this time, even if this process is suspended
+   * by then. Replaces the previous deadline.
+   */
+  setDeadline(afterMs: number): void {
+    this.#deadline = readSystemClockMs() + afterMs;
+    this.#instance?.watchdog.setDeadline(this.#deadline);
   }
 
   [Symbol.dispose](): void {
     this.#cancelSplay();
-    for (const subscription of this.#subscriptions) subscription[Symbol.dispose]();
+    this.#relay[Symbol.dispose]();
   }
 
-  #handleSignal(signal: NodeJS.Signals): void {
-    const { stopSignals = [], signalHandlers } = this.#options;
-    const handler = signalHandlers?.get(signal);
-    if (handler !== undefined) {
-      handler();
-      return;
-    }
+  async #supervise(instance: Instance): Promise<ProgramExit> {
+    const { log, onStartFailure = (reason) => log(`Failed to start the program: ${reason}`) } =
+      this.#options;
+    this.#instance = instance;
+    this.#hasStarted = true;
+    if (this.#isEnvironmentStale && this.reloadSignal === undefined) this.refresh();
+    const result = await instance.child.ended;
+    if (result.kind === "not-started") onStartFailure(result.reason);
+    instance.hasEnded = true;
+    this.#cancelSplay();
+    const wasToldToExit = instance.stopping !== undefined;
+    // The signal that has ended the program may be on its way to this process too.
+    await this.#relay.settle();
+    // A program that exits may have started a daemon. A killed shell leaves its actual work behind.
+    const wasKilled = result.kind === "failed" && result.wasKilled;
+    if (wasKilled || this.stopped.aborted) this.#stopTree(instance);
+    await instance.stopping;
+    await this.#relay.settle();
+    this.#leftovers = instance.stopping === undefined ? instance.tree : undefined;
+    this.#instance = undefined;
+    return { ...result, isRestartDue: wasToldToExit && !this.stopped.aborted };
+  }
+
+  #handleSignal(signal: number): Delivery | undefined {
+    const { stopSignals = [], signalHandlers = [] } = this.#options;
+    const matches = (name: NodeJS.Signals): boolean => constants.signals[name] === signal;
+    const [, handler] = [...signalHandlers].find(([name]) => matches(name)) ?? [];
+    const instance = this.#instance;
+    if (handler !== undefined)
+      return async (isBroadcast) => {
+        // The handler may call `stop`, which must not repeat a request to exit.
+        if (isBroadcast && EXIT_REQUESTS.some(matches))
+          await instance?.tree.recordGroupSignal(signal);
+        handler();
+      };
+    const isStopSignal = stopSignals.some(matches) && !(matches("SIGHUP") && isSighupIgnored);
     // Many programs reload on SIGHUP.
-    const isReload = signal === "SIGHUP" && (this.#child ?? this.#stopping) !== undefined;
-    if (stopSignals.includes(signal) || (INTERRUPTS.includes(signal) && !isReload)) {
-      this.#stopExitCode = SIGNAL_EXIT_BASE + constants.signals[signal];
+    const isExitRequest = EXIT_REQUESTS.some(matches) || (matches("SIGHUP") && !this.#hasStarted);
+    const isIgnored = getInheritedState().ignoredSignals.includes(signal);
+    const isFinal = isStopSignal || (isExitRequest && !isIgnored);
+    if (isFinal) {
+      this.#stopExitCode = SIGNAL_EXIT_BASE + signal;
       this.#stop.abort();
     }
-    if (stopSignals.includes(signal)) this.#stopTree();
-    else this.#child?.kill(signal);
+    const pid = instance?.child.pid;
+    if (instance === undefined || pid === undefined) return undefined;
+    return async (isBroadcast) => {
+      if (isFinal && isBroadcast) await instance.tree.recordGroupSignal(signal);
+      else if (isFinal) await instance.tree.scan();
+      if (isStopSignal) this.#stopTree(instance);
+      else if (!isBroadcast || (await hasLeftProcessGroup(pid))) instance.child.kill(signal);
+    };
   }
 
-  #stopTree(): void {
-    const { killTimeoutMs, killSignal } = this.#options;
-    const pid = this.#child?.pid;
-    // A wrapper such as a shell script may exit without stopping the actual program.
-    if (pid !== undefined) this.#stopping ??= stopProcessTree(pid, killTimeoutMs, killSignal);
+  #stopTree(instance: Instance): void {
+    instance.stopping ??= instance.tree.stop(this.#killSignal, this.#options.killTimeoutMs);
   }
 
   #cancelSplay(): void {

@@ -34,6 +34,13 @@ export { FairQueue, type Permit, type QueuedRequest } from "./flow/fair-queue.ts
 export { InputQueue, inputQueue } from "./flow/input-queue.ts";
 export { CONTENDED_IDLE_MS, FLOW_LEVELS, SMALL_REQUEST_BYTES } from "./flow/levels.ts";
 export { isLargeBody, readBoundedBody } from "./flow/request-bodies.ts";
+export { encodeEnvironment, getInheritedState } from "./foreground/inherited-state.ts";
+export { loadNativeCalls, type NativeCalls } from "./foreground/native-calls.ts";
+export { hasLeftProcessGroup, ProcessTree } from "./foreground/process-tree.ts";
+export { onRealtimeSignal, REALTIME_SIGNALS } from "./foreground/realtime-signals.ts";
+export { SignalWitness } from "./foreground/signal-witness.ts";
+export { type ExitStatus, spawnWithInheritedState } from "./foreground/spawn.ts";
+export { readSystemClockMs, Watchdog } from "./foreground/watchdog.ts";
 export { CURRENT_VERSION_LINK } from "./fs/atomic-directory.ts";
 export { getBlockBytes } from "./fs/block-size.ts";
 export { isDirectoryLocked } from "./fs/directory-lock.ts";
@@ -134,8 +141,6 @@ export { getCurrentProcessInfo, type ProcessInfo } from "./process/process-info.
 export { withoutAdminCapabilities } from "./process/process-launch.ts";
 export {
   BOOT_ID_PATH,
-  hasProcFileSystem,
-  listProcesses,
   sendSignal,
 } from "./process/process-table.ts";
 export { signalGroup, startProcess } from "./process/processes.ts";
@@ -163,4 +168,3 @@ export { getDelayUntilNextPeriodMs, RecurringTask } from "./time/recurring.ts";
 export { InterruptibleSleeper, sleepUnlessAborted, waitAtMost } from "./time/sleep.ts";
 export { computeWorkingSetBytes } from "./usage/cgroup.ts";
 export type * from "./usage/interfaces.ts";
-export { readKernelFile } from "./usage/kernel-files.ts";

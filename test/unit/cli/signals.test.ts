@@ -123,17 +123,16 @@ describe("signals [slow]", { timeout: 120_000 }, () => {
     const preload = join(directory, "kill-after-spawn.cjs");
     writeFileSync(
       preload,
-      `const { prototype } = require("node:child_process").ChildProcess;
-      const { spawn } = prototype;
-      prototype.spawn = function (options) {
-        const result = spawn.call(this, options);
-        if (!options.args.includes("-c")) return result;
-        require("node:fs").writeFileSync(${JSON.stringify(join(directory, "early"))}, this.pid + "\\n");
+      `const fs = require("node:fs");
+      process.on("newListener", (event) => {
+        if (event !== "SIGCHLD") return;
+        const children = fs.readFileSync("/proc/thread-self/children", "utf8").trim().split(" ");
+        fs.writeFileSync(${JSON.stringify(join(directory, "early"))}, children.at(-1) + "\\n");
         process.kill(process.pid, "SIGKILL");
-      };`,
+      });`,
     );
-    const environment = [`NODE_OPTIONS=--require=${preload}`];
-    const { holder, program } = await lock("early", environment, () => "exec sleep 100");
+    const node = [process.execPath, `--require=${preload}`];
+    const { holder, program } = await lock("early", node, () => "exec sleep 100");
     await holder.exited;
     await until("the command has exited", () => !isAlive(program), 30_000);
   });
@@ -154,7 +153,6 @@ describe("signals [slow]", { timeout: 120_000 }, () => {
   it("SIGHUP does not terminate a command started with nohup", async () => {
     const { holder, program } = await lock("nohup", ["nohup"]);
     holder.signal("SIGHUP");
-    holder.signal("SIGUSR2");
     await agent.api.request("GET", "/v1/status/leader");
 
     assert.equal(holder.running && isAlive(program), true);

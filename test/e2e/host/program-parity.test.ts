@@ -9,8 +9,9 @@ import { Job, REFERENCE, RUNNERS, useAgent, WITHOUT_SYSTEM_CALLS } from "./progr
 
 const { SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH, SIGURG } =
   constants.signals;
-const INTERRUPTS = [SIGHUP, SIGINT, SIGQUIT, SIGTERM];
 const SIGRTMIN = 34;
+/** The variables that `lock` and `template` are meant to set. */
+const ADDED_VARIABLES = /(CONSUL_(LOCK|HTTP)|KVORUM_LOCK)_\w+=[^\0]*\0/g;
 
 /** Unlike a shell, Perl changes no variable, and can catch a signal that was ignored. */
 const PERL = "#!/usr/bin/perl\n";
@@ -156,7 +157,7 @@ describe("a program under a command, compared with env(1)", { timeout: 600_000 }
       async (t, runner) => {
         const job = new Job(t, `export -n PWD; ${setup} ${runner}`, program);
         assert.equal(await job.waitForExit(), 0, job.read("output"));
-        return job.read("result").replace(/(CONSUL|KVORUM)_LOCK_(HELD|FENCING_TOKEN)=\w+\0/g, "");
+        return job.read("result").replace(ADDED_VARIABLES, "");
       },
       expected,
     );
@@ -184,10 +185,20 @@ describe("a program under a command, compared with env(1)", { timeout: 600_000 }
     };
     const signals = [SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH, SIGRTMIN + 3, 64, SIGTERM];
     compare(`gets each signal to ${target} once`, observe(signals), /^ready\n(\d+\n){8}$/);
-    // The manual names these exceptions: `lock` sends SIGTERM in their place, and `template`
-    // reloads on SIGHUP.
-    const runners = target === "the command" ? { env: RUNNERS.env } : RUNNERS;
-    compare(`gets each interrupt to ${target} once`, observe(INTERRUPTS), /15\n23\n$/, runners);
+    // `lock` and `template` send their kill signal for an interrupt that only they have received,
+    // and `template` reloads on SIGHUP.
+    const { env, lock } = RUNNERS;
+    const isAlone = target === "the command";
+    const interrupts = observe([SIGINT, SIGQUIT, SIGTERM]);
+    const title = `gets each interrupt to ${target} once`;
+    compare(title, interrupts, /^ready\n2\n3\n15\n23\n$/, isAlone ? { env } : RUNNERS);
+    const hangup = observe([SIGHUP]);
+    compare(
+      `gets SIGHUP to ${target} once`,
+      hangup,
+      /\n1\n23\n$/,
+      isAlone ? { env } : { env, lock },
+    );
   }
 
   compare(
@@ -249,7 +260,8 @@ describe("a program under a command, compared with env(1)", { timeout: 600_000 }
       await job.waitFor("events", String(SIGINT));
       const events = await collectEvents(job, group);
       job.type("quit\n");
-      await job.waitFor("output", "status=0");
+      // `template` exits with 12 after its kill signal.
+      await job.waitFor("output", runner === RUNNERS.template ? "status=12" : "status=0");
       return events;
     },
     /^ready\nfirst\nsecond\n2\n23\n$/,

@@ -13,6 +13,7 @@ export const REFERENCE = "env ./program";
 export const RUNNERS = {
   env: '"$KVORUM" env -from=empty -- ./program',
   lock: '"$KVORUM" lock -pass-stdin -shell=false "jobs/$$" ./program',
+  template: '"$KVORUM" template -exec=./program -exec-kill-signal=SIGTERM',
 } as const;
 
 /** Makes Node report a processor for which Kvorum has no system calls, as it has none on macOS. */
@@ -51,7 +52,6 @@ export class Job {
   /** Processes that append their PID to the file `pids` are killed after the test. */
   constructor(t: TestContext, script: string, program: string) {
     writeFileSync(join(this.#directory, "program"), program, { mode: 0o755 });
-    writeFileSync(join(this.#directory, "empty.ctmpl"), "");
     const output = openSync(join(this.#directory, "output"), "a");
     const shell = spawn("bash", ["--norc", "-c", script], {
       cwd: this.#directory,

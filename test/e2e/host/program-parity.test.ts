@@ -367,4 +367,20 @@ exec sleep 600`;
     await job.waitFor("result", "2 .*");
     assert.equal(job.read("result"), "1 200 /dev/zero\n2 200 /dev/zero\n");
   });
+
+  it("env: stops what a failed program has left, before it returns to the previous settings", async (t) => {
+    await put("reverted", '{"a": 1}');
+    const program = `#!/bin/sh
+for pid in $(cat pids); do grep -s "^State:.[^Z]" /proc/$pid/status; done >>result
+sleep 600 &
+echo $! >>pids
+echo "$A $(wc -l <pids)" >>result
+[ "$A" = 1 ] && wait`;
+    const runner = '"$KVORUM" env -from=reverted -wait=0s -- ./program';
+    const job = new Job(t, `: >pids; exec ${runner}`, program);
+    await job.waitFor("result", "1 1");
+    await put("reverted", '{"a": 2}');
+    await job.waitFor("result", "1 3");
+    assert.equal(job.read("result"), "1 1\n2 2\n1 3\n");
+  });
 });

@@ -1,8 +1,9 @@
 // Starts a program with posix_spawn(3). Node's `spawn` takes only UTF-8 text, resets ignored
 // signals, and reports a program that a real-time signal has ended as successful.
-import { existsSync, constants as fileConstants } from "node:fs";
+import { existsSync, constants as fileConstants, readdirSync } from "node:fs";
 import { constants } from "node:os";
 import { getSystemErrorName } from "node:util";
+import { hasProcFileSystem } from "../process/process-table.ts";
 import type { InheritedState } from "./inherited-state.ts";
 import type { NativeCalls } from "./native-calls.ts";
 import { MIN_TREE_MARK } from "./process-tree.ts";
@@ -56,6 +57,9 @@ export function spawnWithInheritedState(
   request: SpawnRequest,
 ): SpawnedProcess | Error {
   const { descriptors, ignoredSignals, openFileLimit } = request.inherited;
+  // Some builds of OpenSSL keep /dev/urandom open without this flag.
+  if (hasProcFileSystem())
+    for (const fd of readdirSync("/proc/self/fd")) calls.fcntl(Number(fd), F_SETFD, FD_CLOEXEC);
   // posix_spawn has no attributes for these, so this process adopts them during the call.
   const undos = [
     ...[0, 1, 2, ...descriptors].map((fd) => shareDescriptor(calls, fd)),

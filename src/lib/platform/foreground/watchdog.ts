@@ -59,9 +59,11 @@ export class Watchdog implements Disposable {
     // Node starts early, so that a busy machine does not delay the kill.
     const delaySeconds = Math.floor((deadline - ORPHAN_GRACE_MS - readSystemClockMs()) / 1000);
     const args = [this.#formatOrder({ deadline }), String(Math.max(0, delaySeconds))];
-    const previous = this.#timer;
-    this.#timer = this.#startShell(AFTER_DELAY, "ignore", args);
-    cancelShell(previous);
+    const timer = this.#startShell(AFTER_DELAY, "ignore", args);
+    // If no process can be started, the earlier deadline is safer than none.
+    if (timer.pid === undefined) return;
+    cancelShell(this.#timer);
+    this.#timer = timer;
   }
 
   [Symbol.dispose](): void {

@@ -35,8 +35,7 @@ export async function prepareTemplateJob(
   for (const specs of options.groups) groups.push(await loadGroup(specs));
   return {
     words: options.program?.words ?? [],
-    run: async (client, program) =>
-      flags.bool("parse-only") ? 0 : runTemplates({ options, groups, terminal }, client, program),
+    run: (client, program) => runTemplates({ options, groups, terminal }, client, program),
   };
 }
 

@@ -79,7 +79,6 @@ export const TEMPLATE_FLAGS: readonly FlagSpec[] = [
     value: "octal",
     help: "Mode of the files that have no perms. By default, a file keeps its mode, and a new one gets 0600.",
   },
-  { name: "parse-only", kind: "bool", help: "Checks the settings and the templates, and exits." },
   {
     name: "template",
     kind: "strings",

@@ -26,6 +26,12 @@ const FLAG_FORMS: Partial<Record<Setting["type"], Pick<FlagSpec, "kind" | "value
   wait: { kind: "string", value: "min[:max]" },
 };
 
+const MODE_FLAGS: readonly FlagSpec[] = [
+  { name: "parse-only", kind: "bool", help: "Checks the settings and any templates, and exits." },
+  { name: "version", kind: "bool", help: "Prints the version." },
+  { name: "v", kind: "bool", into: "version", help: "Same as -version." },
+];
+
 interface Origin {
   readonly tool: Tool;
   /** The file or variable, for messages. */
@@ -49,7 +55,7 @@ export function listToolFlags(tool: Tool): readonly FlagSpec[] {
       return { name, ...form, into: first, help: `Same as -${first}.` };
     });
   });
-  return [config, { name: "version", kind: "bool", help: "Prints the version." }, ...specs];
+  return [config, ...MODE_FLAGS, ...specs];
 }
 
 /** Rejects with `BadRequestError` or `FileError`. */

@@ -52,6 +52,10 @@ export async function runTool(invocation: ToolInvocation): Promise<number> {
   let failureCode: number = TOOL_EXIT_CODES.config;
   try {
     let next: Setup | number = await loadSetup(invocation);
+    if (flags.bool("parse-only")) {
+      next.client[Symbol.dispose]();
+      return 0;
+    }
     failureCode = TOOL_EXIT_CODES.failure;
     // Without a handler, a signal between two jobs would end the process.
     using _ = terminal.onInterrupt(() => undefined);

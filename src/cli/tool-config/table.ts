@@ -226,14 +226,29 @@ export const SETTINGS = {
   // Only a secret needs Vault, and every use of one is refused.
   vault: {
     type: "ignored",
-    flags: "vault-token vault-agent-token-file vault-namespace vault-retry-attempts",
+    flags: [
+      "vault-token vault-agent-token-file vault-namespace vault-client-user-agent",
+      "vault-default-lease-duration vault-retry-attempts vault-retry-backoff vault-retry-max-backoff",
+      "vault-k8s-auth-role-name vault-k8s-service-account-token vault-k8s-service-mount-path",
+      "vault-k8s-service-account-token-path vault-transport-dial-keep-alive",
+      "vault-transport-dial-timeout vault-transport-tls-handshake-timeout",
+      "vault-transport-max-conns-per-host vault-transport-max-idle-conns-per-host",
+    ].join(" "),
+  },
+  "vault.transport.disable_keep_alives": {
+    type: "bool",
+    flags: "vault-transport-disable-keep-alives",
   },
   "vault.address": { type: "string", flags: "vault-addr", variable: "VAULT_ADDR" },
   "vault.ssl.cert": { type: "string", flags: "vault-ssl-cert", variable: "VAULT_CLIENT_CERT" },
   "vault.ssl.key": { type: "string", flags: "vault-ssl-key", variable: "VAULT_CLIENT_KEY" },
   "vault.ssl.ca_cert": { type: "string", flags: "vault-ssl-ca-cert", variable: "VAULT_CACERT" },
   "vault.ssl.ca_path": { type: "string", flags: "vault-ssl-ca-path", variable: "VAULT_CAPATH" },
-  "vault.ssl.server_name": { type: "string", variable: "VAULT_TLS_SERVER_NAME" },
+  "vault.ssl.server_name": {
+    type: "string",
+    flags: "vault-ssl-server-name",
+    variable: "VAULT_TLS_SERVER_NAME",
+  },
   "vault.ssl.verify": { type: "bool", flags: "vault-ssl-verify" },
   "vault.ssl.enabled": { type: "bool", flags: "vault-ssl" },
   "vault.renew_token": { type: "bool", flags: "vault-renew-token" },

@@ -30,10 +30,18 @@ describe("kvorum template with the settings of consul-template [slow]", () => {
   useAclAgent();
 
   it("accepts the options that cannot change a file, and -consul", async (t) => {
-    const site = new TemplateSite(t, "a");
-    site.env["KVORUM_HTTP_ADDR"] = "";
+    const site = new TemplateSite(t, '{{ key "accepted" }}');
+    await writeKeys({ accepted: "a" });
+    site.env["KVORUM_HTTP_ADDR"] = `unix://${site.path("absent")}`;
     const options = ["-log-level=debug", "-dedup", "-retry=10s", "-max-stale=1m", "-vault-addr=a"];
     assert.equal(await site.render(`-consul=${agent.httpAddress}`, ...options), "a");
+  });
+
+  it("leaves the files of a running process alone with -parse-only", async (t) => {
+    const site = new ToolSite(t, `${formatBlock("a")}pid_file = "@DIR/pid"`);
+    site.write("pid", "1");
+    await render(site, "-parse-only");
+    assert.deepEqual([site.read(), site.read("pid")], [undefined, "1"]);
   });
 
   it("says that its log goes neither to a file nor to syslog", async (t) => {

@@ -18,7 +18,7 @@ export class FileGroup {
   /** The last rendering, unless it had an obstacle. */
   #files: readonly RenderedFile[] | undefined;
   #dueAt = NEVER;
-  /** The time beyond which further changes no longer postpone `#dueAt`. The first is not delayed. */
+  /** The time beyond which further changes no longer postpone `#dueAt`. At first, none does. */
   #deadline = 0;
   #wasWritten = false;
   #isCurrent = false;

@@ -39,7 +39,7 @@ export class TemplateRunner implements AsyncDisposable {
   #outcome: RunnerOutcome | undefined;
   #needsRendering = true;
   #isReady = false;
-  /** When to run the pending commands. At first, those are the ones that an earlier run has left. */
+  /** When to run the pending commands. At first, only an earlier run can have left any. */
   #commandsDueAt = 0;
   /** The problems that have been logged, by their source, until the files are current again. */
   readonly #problems = new Map<FileGroup | "rendering" | "commands", string>();

@@ -8,7 +8,7 @@ const INERT_TEXT = /'[^']*'|"(?:\\.|[^"\\])*"|\\.|[<>]&/gs;
 const BUILT_IN_PROGRAMS = ["echo", "printf", "time"];
 
 /**
- * Locates a program to supervise. If a shell is to run one simple command, that command replaces the
+ * Locates a program to supervise. If a shell is to run a simple command, that command replaces the
  * shell, because dash would stay its parent and die of the signals that are meant for it.
  */
 export function prepareProgram(words: readonly string[], env: Environment): readonly string[] {

@@ -123,7 +123,7 @@ async function runJob({ settings, job, client }: Setup, program: ToolProgram): P
   }
 }
 
-/** Disposal removes the file, unless another process has taken it over. Rejects with `FileError`. */
+/** Disposal removes the file, unless another process has replaced it. Rejects with `FileError`. */
 async function writePidFile(path: string | undefined): Promise<AsyncDisposable | undefined> {
   if (!path) return undefined;
   const pid = String(process.pid);

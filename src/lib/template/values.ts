@@ -25,7 +25,7 @@ export interface TemplateStruct {
   readonly [field: string]: TemplateValue;
 }
 
-/** The order of keys with different types. Go's depends on the build, and is this in consul-template. */
+/** consul-template's order of keys with different types. In Go, that depends on the build. */
 const KEY_TYPES = ["nil", "string", "int", "float64", "bool"];
 
 export const METHODS: unique symbol = Symbol("methods");

@@ -1,5 +1,5 @@
-// The functions that ask this machine. As in consul-template, each rendering calls them again, but a
-// change of their result does not cause one.
+// The functions that ask this machine. As in consul-template, each rendering calls them again, but
+// a change of their result does not cause one.
 import type { Environment } from "../../../api/client/index.ts";
 import { ConfigError, expandAddressTemplate, localHostInfo } from "../../../daemon/config/index.ts";
 import { runBlocking } from "../../../lib/platform/index.ts";

@@ -1,4 +1,4 @@
-// Sprig's functions for numbers. They convert any argument, and take one that is not a number for 0.
+// Sprig's functions for numbers. They convert any argument, and read one that is no number as 0.
 import {
   getNumericValue,
   TemplateFloat,

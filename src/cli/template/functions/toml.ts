@@ -1,7 +1,6 @@
-// Writes TOML in consul-template's layout, so that a move from it rewrites no file. The packages for
-// JavaScript do not indent tables, and write a whole float as an integer.
+// Writes TOML in consul-template's layout, so that a move from it rewrites no file. The packages
+// for JavaScript do not indent tables, and write a whole float as an integer.
 import { joinWithLengthLimit } from "../../../lib/template/budget.ts";
-import { sprintf } from "../../../lib/template/format.ts";
 import {
   isNil,
   isTemplateList,
@@ -75,16 +74,10 @@ function writeInline(value: TemplateValue): string {
 /** Writes the shortest digits without an exponent. */
 function writeFloat({ value, spelling }: TemplateFloat): string {
   if (spelling !== undefined) return spelling;
-  if (!Number.isFinite(value))
-    return sprintf("%v", [new TemplateFloat(value)])
-      .toLowerCase()
-      .replace("+", "");
-  return value
-    .toLocaleString("en-US", {
-      useGrouping: false,
-      maximumSignificantDigits: 21,
-    })
-    .replace(/^[^.]*$/, "$&.0");
+  if (Number.isNaN(value)) return "nan";
+  if (!Number.isFinite(value)) return value < 0 ? "-inf" : "inf";
+  const text = value.toLocaleString("en-US", { useGrouping: false, maximumSignificantDigits: 21 });
+  return text.includes(".") ? text : `${text}.0`;
 }
 
 function quote(text: string): string {

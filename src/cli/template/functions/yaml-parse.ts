@@ -57,7 +57,7 @@ export function parseYaml(text: string): TemplateValue {
   }
 }
 
-/** Also accepts quoted text whose further lines are not indented, which the specification forbids. */
+/** Also accepts quoted text whose further lines are not indented, which YAML 1.2 forbids. */
 function parseLeniently(text: string, repairCount = 0): Document {
   const options = {
     schema: "failsafe",

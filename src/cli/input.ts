@@ -116,16 +116,19 @@ export async function readBytesArgument(argument: string, terminal: Terminal): P
  * because the command's definition decides about it.
  */
 export async function readTextArgument(argument: string, terminal: Terminal): Promise<string> {
-  if (argument === "") return "";
-  if (argument === "-") return requireText(await readStdinText(terminal), "standard input");
-  if (!argument.startsWith("@")) return requireText(argument, "the value");
-  const path = argument.slice(1);
-  return requireText(await readTextFile(path), path);
+  const text = await readOptionalTextArgument(argument, terminal);
+  if (argument === "" || text.trim() !== "") return text;
+  const source = argument.startsWith("@") ? argument.slice(1) : "the value";
+  throw new FileError(`${argument === "-" ? "standard input" : source} is empty`);
 }
 
-function requireText(text: string, source: string): string {
-  if (text.trim() === "") throw new FileError(`${source} is empty`);
-  return text;
+/** Like `readTextArgument`, but accepts blank text. */
+export async function readOptionalTextArgument(
+  argument: string,
+  terminal: Terminal,
+): Promise<string> {
+  if (argument === "-") return readStdinText(terminal);
+  return argument.startsWith("@") ? readTextFile(argument.slice(1)) : argument;
 }
 
 /** Like `readTextArgument`, but trims surrounding whitespace. */

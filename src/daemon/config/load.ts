@@ -65,8 +65,9 @@ export async function loadConfig({
   const format = parseFormat(flags.get("config-format"));
   const read: ConfigSource[] = [];
   const skipped: string[] = [];
+  const empty: string[] = [];
   for (const path of toStringList(flags.get("config-file")))
-    read.push(...(await readPath(path, { files, format, skipped })));
+    read.push(...(await readPath(path, { files, format, skipped, empty })));
   const hcl = toStringList(flags.get("hcl")).map((text, at) =>
     parseConfigSource(`flags-${at}.hcl`, text, "hcl"),
   );
@@ -76,7 +77,10 @@ export async function loadConfig({
     fromFlags,
     ...hcl.map((source) => source.settings),
   ]);
-  const warnings = skipped.filter((path) => !namesFile(settings, path)).map(describeSkippedFile);
+  const warnings = [
+    ...skipped.filter((path) => !namesFile(settings, path)).map(describeSkippedFile),
+    ...empty.map((path) => `${path} is empty. If it should have no settings, write {} in it`),
+  ];
   const own = omitKeys(settings, override?.drop ?? []);
   // An override can come from another machine, which must not choose a command or an endpoint.
   const autoJoin = await readAutoJoin(own);
@@ -174,6 +178,8 @@ interface ReadOptions {
   readonly files: ConfigFileSystem;
   readonly format: Format | undefined;
   readonly skipped: string[];
+  /** Collects the empty files of a directory, which may be placeholders or failed templates. */
+  readonly empty?: string[];
   /** Allows a file to hold a bare service definition. */
   readonly bodies?: boolean;
 }
@@ -201,7 +207,7 @@ async function readPath(path: string, options: ReadOptions): Promise<readonly Co
  */
 async function readFile(
   path: string,
-  { files, format, skipped, bodies = false }: ReadOptions,
+  { files, format, skipped, empty, bodies = false }: ReadOptions,
   isNamed: boolean,
 ): Promise<readonly ConfigSource[]> {
   const chosen = format ?? formatFromExtension(isNamed ? path.toLowerCase() : path);
@@ -221,6 +227,7 @@ async function readFile(
     // A template that has failed leaves such a file, and the agent would start without its ACLs.
     if (isNamed && !bodies && text.trim() === "")
       throw new ConfigError(`config: ${path} is empty. For a file without settings, write {}`);
+    if (text.trim() === "") empty?.push(path);
     return [
       parseConfigSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies),
     ];

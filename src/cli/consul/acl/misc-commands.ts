@@ -1,9 +1,8 @@
-import { decodeText } from "../../../lib/util/encoding/text-file.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, runWithClient, withApiClient } from "../../command-helpers.ts";
-import { readBytesArgument, readSecretArgument } from "../../input.ts";
+import { readOptionalTextArgument, readSecretArgument } from "../../input.ts";
 import { requireLocalDatacenter } from "../../local-datacenter.ts";
 import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
 import { ACL_API_FLAGS, findMissingFlag, warnOfOverriddenFlag } from "./resources.ts";
@@ -102,7 +101,7 @@ export const translateRulesCommand: Command = {
               `/v1/acl/rules/translate/${encodeURIComponent(flags.bool("token-secret") ? await lookUpAccessorId(input) : input)}`,
             )
           : await client.ask("POST", "/v1/acl/rules/translate", {
-              body: decodeText(await readBytesArgument(input, terminal), "the rules"),
+              body: await readOptionalTextArgument(input, terminal),
             });
         terminal.print(response.body.toString("utf8"));
         return 0;

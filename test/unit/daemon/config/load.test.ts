@@ -116,7 +116,7 @@ describe("loadConfig", () => {
     });
   });
 
-  it("refuses a named file that is empty, but not one in a directory", async () => {
+  it("refuses a named file that is empty, and warns of one in a directory", async () => {
     for (const name of ["acl.json", "acl.hcl"])
       for (const text of ["", " \r\n", "\ufeff"]) {
         const files = { [name]: text };
@@ -125,7 +125,10 @@ describe("loadConfig", () => {
         });
       }
     const files = { "d/a.json": "", "d/b.hcl": "", "c.json": "{}", "c.hcl": "{}" };
-    await load({ flags: { dev: true, "config-file": ["d", "c.json", "c.hcl"] }, files });
+    const flags = { dev: true, "config-file": ["d", "c.json", "c.hcl"] };
+    const { warnings } = await load({ flags, files });
+    const named = warnings.flatMap((warning) => /^(\S+) is empty/.exec(warning)?.[1] ?? []);
+    assert.deepEqual(named, ["d/a.json", "d/b.hcl"]);
   });
 
   it("returns a deeply frozen configuration", async () => {

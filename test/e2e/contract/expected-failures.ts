@@ -13,4 +13,11 @@ export interface ExpectedFailure {
   readonly remedy?: string;
 }
 
-export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [];
+export const EXPECTED_FAILURES: readonly ExpectedFailure[] = [
+  {
+    page: "docs/guides/templates.md",
+    section: "Start HAProxy",
+    command: "kvorum template -once -token-file=shop.token",
+    upgradeStep: "accept a note after the path in a `Rendered` line",
+  },
+];

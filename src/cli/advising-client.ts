@@ -5,6 +5,7 @@ import {
   type ClientOptions,
   getMissingPermission,
   isAgentAbsent,
+  isFilteredByAcls,
   isHiddenResult,
   StatusError,
 } from "../api/client/index.ts";
@@ -18,8 +19,6 @@ const NO_TOKEN_ADVICE =
 export class AdvisingClient extends Client {
   /** Whether the last response said that ACLs hid results. Only a caller with a token is told. */
   hasHiddenResults = false;
-  /** Whether any response has shown that the agent has ACLs enabled. */
-  hasAcls = false;
   /** The file that the token comes from, if any. */
   tokenFile: string | undefined;
   #needsToken = false;
@@ -46,12 +45,11 @@ export class AdvisingClient extends Client {
       const response = await super.open(method, path, options);
       this.#hasReportedFreeze = false;
       const { headers } = response;
-      this.hasAcls ||= headers["x-consul-default-acl-policy"] !== undefined;
       const deniesByDefault = headers["x-consul-default-acl-policy"] === "deny";
       // As in Consul, a denied keyring request has status 500 and names no permission.
       const isKeyringDenial =
         deniesByDefault && path === "/v1/operator/keyring" && response.statusCode === 500;
-      this.hasHiddenResults = headers["x-consul-results-filtered-by-acls"] === "true";
+      this.hasHiddenResults = isFilteredByAcls(headers);
       const isRestricted =
         isKeyringDenial || getMissingPermission(headers) !== "" || this.hasHiddenResults;
       this.#needsToken ||= isRestricted && this.isAnonymous;

@@ -1,13 +1,22 @@
-import { type Client, isRefusal } from "../api/client/index.ts";
-import { JsonSyntaxError } from "../lib/util/encoding/json-parse.ts";
+import { type Client, findHiddenPart, type ListOutcome } from "../api/client/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { asJsonObject, isJsonObject } from "../lib/util/json.ts";
+import { isJsonObject } from "../lib/util/json.ts";
 import { AdvisingClient } from "./advising-client.ts";
 import type { Terminal } from "./command.ts";
 import type { CommandContext } from "./command-helpers.ts";
+import type { FlagSet } from "./flags.ts";
 
 const TIMEOUT_MS = 2_000;
 const HINT = "ACLs may hide the results. Set KVORUM_HTTP_TOKEN to a token that can read them.";
+export const INCOMPLETE_REMEDY = "add -allow-incomplete";
+
+/** Returns the options of `mirrorLayers` for `-allow-incomplete`. */
+export function readIncompleteOptions(flags: FlagSet): {
+  readonly allowIncomplete: boolean;
+  readonly incompleteRemedy: string;
+} {
+  return { allowIncomplete: flags.bool("allow-incomplete"), incompleteRemedy: INCOMPLETE_REMEDY };
+}
 
 /**
  * Says on standard error that ACLs may be why a list is empty, if the token has a partial view. The
@@ -25,51 +34,27 @@ export async function explainEmptyList(client: Client, terminal: Terminal): Prom
   }
 }
 
-/** Gives the same hint for an empty list of keys, unless the token may read the whole prefix. */
+/** Gives the same hint for an empty list of keys, if ACLs hide any. */
 export async function explainEmptyPrefix(
   client: Client,
   terminal: Terminal,
   prefix: string,
 ): Promise<void> {
   try {
-    if ((await fetchReadAccess(client, prefix)) !== "all") terminal.error(HINT);
+    if (await findHiddenKeys(client, prefix)) terminal.error(HINT);
   } catch (error) {
     // The hint is optional.
     if (!(error instanceof KvorumError || error instanceof SyntaxError)) throw error;
   }
 }
 
-/**
- * Reports whether ACLs hid keys of the list that the client has just read, or deny its whole
- * prefix. Agents do not tell an anonymous caller whether hidden keys exist, so for that caller, any
- * rule that denies keys counts.
- */
-async function hasHiddenKeys(client: Client, prefix: string, isEmpty: boolean): Promise<boolean> {
-  if (!(client instanceof AdvisingClient)) return false;
-  if (client.hasHiddenResults) return true;
-  if (client.isAnonymous) return (await fetchReadAccess(client, prefix)) !== "all";
-  return isEmpty && (await fetchReadAccess(client, prefix)) === "none";
-}
-
-/**
- * Returns how much of a prefix the token's rules allow it to read. Call it after a read, because
- * that response tells the client whether ACLs are enabled.
- */
-export async function fetchReadAccess(
+/** Returns how many of the keys under a prefix ACLs hide. Pass the outcome of a read, if it is known. */
+export async function findHiddenKeys(
   client: Client,
   prefix: string,
-): Promise<"all" | "some" | "none"> {
-  if (!(client instanceof AdvisingClient && client.hasAcls)) return "all";
-  try {
-    const query = { ...client.readQuery, prefix };
-    const access = asJsonObject(await client.json("GET", "/v1/changes/access", { query }));
-    if (access["MissingPermission"]) return "none";
-    return access["PartlyDenied"] === true ? "some" : "all";
-  } catch (error) {
-    // Consul lacks the route, and a proxy can answer it with a web page.
-    if (!(isRefusal(error) || error instanceof JsonSyntaxError)) throw error;
-    return (await isKeyDenied(client, prefix)) ? "none" : "all";
-  }
+  outcome?: ListOutcome,
+): Promise<"all" | "some" | undefined> {
+  return (await findHiddenPart(client, { prefix }, { query: client.readQuery }, outcome))?.extent;
 }
 
 /** Creates the error for a read of a prefix whose keys ACLs hide. */
@@ -92,25 +77,11 @@ export async function checkExport(
   isEmpty: boolean,
   { flags, terminal }: CommandContext,
 ): Promise<void> {
-  if (await hasHiddenKeys(client, prefix, isEmpty)) {
-    if (!flags.bool("allow-incomplete"))
-      throw createHiddenKeysError(prefix, "add -allow-incomplete");
+  const isFiltered = client instanceof AdvisingClient && client.hasHiddenResults;
+  if (await findHiddenKeys(client, prefix, { isEmpty, isFiltered })) {
+    if (!flags.bool("allow-incomplete")) throw createHiddenKeysError(prefix, INCOMPLETE_REMEDY);
     terminal.error("Omitted the keys that the token cannot read");
   }
   if (isEmpty && flags.bool("require-complete"))
     throw new KvorumError("not-found", `No keys under "${prefix}". Check the prefix`);
-}
-
-async function isKeyDenied(client: Client, key: string): Promise<boolean> {
-  try {
-    const verdicts = await client.json("POST", "/v1/internal/acl/authorize", {
-      body: JSON.stringify([{ Resource: "key", Segment: key, Access: "read" }]),
-      timeoutMs: TIMEOUT_MS,
-    });
-    return Array.isArray(verdicts) && verdicts[0]?.Allow === false;
-  } catch (error) {
-    // Some agents and proxies do not serve this route either.
-    if (isRefusal(error) || error instanceof JsonSyntaxError) return false;
-    throw error;
-  }
 }

@@ -7,7 +7,13 @@ import {
   type Query,
   validateAgentAnswer,
 } from "./client.ts";
-import { createDenialError, findMissingPermission, type ListSubject } from "./denial.ts";
+import {
+  createDenialError,
+  findHiddenPart,
+  isFilteredByAcls,
+  type ListOutcome,
+  type ListSubject,
+} from "./denial.ts";
 import type { ListParser } from "./list-parser.ts";
 
 /** An endpoint that supports blocking queries. */
@@ -28,13 +34,11 @@ interface QueryOptions extends Pick<CallOptions, "signal" | "timeoutMs"> {
   readonly parser?: ListParser | undefined;
 }
 
-interface BlockingQueryResult {
+interface BlockingQueryResult extends ListOutcome {
   readonly value: JsonValue;
   readonly index: string;
-  /** Whether the result is empty and ACLs are enabled, so that they may have hidden its rows. */
+  /** Whether the result is empty, and comes from an agent that may have ACLs. */
   readonly mayBeHidden: boolean;
-  /** Whether ACLs have removed rows. Only a caller with a token is told. */
-  readonly isFiltered: boolean;
   /** Set if the result is an empty list, and the response suggests that ACLs are the cause. */
   readonly warning: string | undefined;
 }
@@ -52,8 +56,8 @@ export async function runBlockingQuery(
   const { subject, query } = endpoint;
   const result = await sendQuery(client, endpoint, { index, parser, ...limits });
   if (subject === undefined || !result.mayBeHidden) return result;
-  const permission = await findMissingPermission(client, subject, { query, ...limits });
-  if (permission !== "") throw createDenialError(permission);
+  const hidden = await findHiddenPart(client, subject, { query, ...limits }, result);
+  if (hidden?.missingPermission) throw createDenialError(hidden.missingPermission);
   // The permission may be newer than the empty result.
   return sendQuery(client, endpoint, { index: undefined, parser, ...limits });
 }
@@ -77,9 +81,10 @@ async function sendQuery(
   const hash =
     isJsonObject(body) && typeof body["ContentHash"] === "string" ? body["ContentHash"] : "";
   // An anonymous caller is not told of filtered rows, and a rule can deny under either default.
-  const isFiltered = response.headers["x-consul-results-filtered-by-acls"] === "true";
+  const isFiltered = isFilteredByAcls(response.headers);
   const hasAcls = isFiltered || response.headers["x-consul-default-acl-policy"] !== undefined;
-  const mayBeHidden = hasAcls && isEmptyResult(body);
+  const isEmpty = isEmptyResult(body);
+  const mayBeHidden = hasAcls && isEmpty;
   // A denied read of a single key fails, so its absence needs no explanation.
   const isList = body !== null || subject !== undefined;
   const warning =
@@ -89,6 +94,7 @@ async function sendQuery(
   return {
     value: body,
     mayBeHidden,
+    isEmpty,
     isFiltered,
     warning,
     index: blocking === "hash" ? header || hash : /^\d+$/.test(header) ? header : "0",

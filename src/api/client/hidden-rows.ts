@@ -3,7 +3,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { asJsonObject, asString, type JsonValue } from "../../lib/util/json.ts";
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 import { type CallOptions, type Client, createStatusError } from "./client.ts";
-import { isRefusal } from "./denial.ts";
+import { isFilteredByAcls, isRefusal } from "./denial.ts";
 import { TransportError } from "./errors.ts";
 import { decodeKvPair, parseKvResponse } from "./kv.ts";
 
@@ -41,8 +41,10 @@ export class HiddenNodeCheck implements HiddenRowCheck {
     // A proxy may not forward this route.
     if (response.status !== 200 && !isRefusal(createStatusError(response)))
       throw createStatusError(response);
-    const isFiltered = response.headers["x-consul-results-filtered-by-acls"] === "true";
-    if (isFiltered && parseSingleJsonValue(response.body.toString()) === null)
+    if (
+      isFilteredByAcls(response.headers) &&
+      parseSingleJsonValue(response.body.toString()) === null
+    )
       return createLostAccessError("node", this.#lastNode);
     this.#lastNode = "";
     return undefined;

@@ -19,7 +19,16 @@ export {
   type Query,
   type TlsClientOptions,
 } from "./client.ts";
-export { createDenialError, findMissingPermission, isHiddenResult, isRefusal } from "./denial.ts";
+export {
+  createDenialError,
+  createHiddenPartError,
+  findHiddenPart,
+  isFilteredByAcls,
+  isHiddenResult,
+  isRefusal,
+  type ListOutcome,
+  type ListSubject,
+} from "./denial.ts";
 export * from "./environment.ts";
 export {
   isAgentAbsent,

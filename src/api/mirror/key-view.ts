@@ -9,8 +9,8 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type CallOptions,
   type Client,
-  createDenialError,
-  findMissingPermission,
+  createHiddenPartError,
+  findHiddenPart,
   HiddenKeyCheck,
   isRefusal,
   isTransient,
@@ -47,6 +47,8 @@ interface KeyViewOptions extends Pick<MirrorOptions, "datacenter" | "stale" | "s
   readonly previous?: KeySnapshot | undefined;
   /** Returns the keys that ACLs must not hide, in place of those of the last snapshot. */
   readonly getKnownKeys?: () => readonly string[];
+  /** If set, ACLs must hide no part of a folder. The error ends with this way to accept that. */
+  readonly incompleteRemedy?: string | undefined;
   /** Runs after each new snapshot, and when an error ends. */
   readonly onChange?: () => void;
   /** Receives each error that leaves the snapshot out of date. */
@@ -183,13 +185,20 @@ class MirroredKeys implements KeyView {
       this.#mirrors.size > 1
         ? await this.#readAtOneIndex(options)
         : new KeySnapshot(this.#listSelected([...this.#mirrors.values()]));
-    for (const folder of this.#filter.folders) {
-      // A folder that has its own mirror gets its denial from there.
-      if (this.#mirrors.has(folder) || snapshot.list(folder).length > 0) continue;
-      const permission = await findMissingPermission(this.#client, { prefix: folder }, options);
-      if (permission !== "") throw createDenialError(permission);
-    }
+    for (const folder of this.#filter.folders) await this.#checkFolder(folder, snapshot, options);
     return snapshot;
+  }
+
+  /** Rejects if ACLs deny a whole folder, or hide a part of one that must be complete. */
+  async #checkFolder(prefix: string, snapshot: KeySnapshot, options: ReadOptions): Promise<void> {
+    const { incompleteRemedy } = this.#options;
+    // A folder that has its own mirror gets its denial from there.
+    const mayBeDenied = !this.#mirrors.has(prefix) && snapshot.list(prefix).length === 0;
+    if (incompleteRemedy === undefined && !mayBeDenied) return;
+    const hidden = await findHiddenPart(this.#client, { prefix }, options);
+    if (hidden === undefined || (incompleteRemedy === undefined && !hidden.missingPermission))
+      return;
+    throw createHiddenPartError(hidden, `keys under "${prefix}"`, incompleteRemedy ?? "");
   }
 
   /** Combines the large mirrors with a read of the other prefixes, if they are at one index. */

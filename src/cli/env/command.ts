@@ -20,6 +20,7 @@ export const envCommand: Command = {
       value: "name",
       help: "Lets a setting replace this inherited variable, or set one that loads code, such as LD_PRELOAD. Can be repeated.",
     },
+    { name: "allow-incomplete", kind: "bool", help: "Accepts a list of which ACLs hide a part." },
     {
       name: "cache-file",
       kind: "string",

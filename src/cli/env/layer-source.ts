@@ -4,6 +4,7 @@ import { mirrorLayers, parseLayers } from "../../api/mirror/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type { AdvisingClient } from "../advising-client.ts";
 import type { FlagSet } from "../flags.ts";
+import { readIncompleteOptions } from "../hidden-by-acls.ts";
 import { parseListStyle } from "../keys/tree.ts";
 import type { Job } from "../tool-config/session.ts";
 import { DeferredSaves } from "./deferred-saves.ts";
@@ -42,6 +43,7 @@ export function prepareLayers(context: SourceContext): Job["run"] {
         layers,
         (merged) => buildVariables(merged, naming),
         {
+          ...readIncompleteOptions(flags),
           cacheFile: flags.string("cache-file"),
           signal: program.stopped,
           onChange: (variables) => trial.update(variables),

@@ -12,7 +12,7 @@ import type { Command } from "../command.ts";
 import { type CommandContext, failCommand, runWithClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
-import { createHiddenKeysError, fetchReadAccess } from "../hidden-by-acls.ts";
+import { createHiddenKeysError, findHiddenKeys } from "../hidden-by-acls.ts";
 import { formatKeyCount } from "../history/common.ts";
 import { fileExists, isDirectory, readFolder, readStdinText, readTextFile } from "../input.ts";
 import { isReadOnlyRun } from "../plan.ts";
@@ -110,9 +110,9 @@ export const kvApplyCommand: Command = {
       throw new BadRequestError(
         `Cannot prune, because the source is an export that was empty or lacked hidden keys. Omit -prune, or complete the source and remove its entry ${INCOMPLETE_MARK_TITLE}`,
       );
-    const access = isReadOnly ? await fetchReadAccess(client, prefix) : "all";
-    if (access === "none") throw createHiddenKeysError(prefix);
-    if (access === "some")
+    const hidden = isReadOnly ? await findHiddenKeys(client, prefix) : undefined;
+    if (hidden === "all") throw createHiddenKeysError(prefix);
+    if (hidden === "some")
       terminal.error(
         `Warning: the token cannot read all keys under "${escapeToSingleLine(prefix)}", so hidden keys count as missing. Use a token that can, or a narrower prefix`,
       );

@@ -11,6 +11,7 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { runWithClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
+import { readIncompleteOptions } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { formatColumns } from "../table.ts";
 import { LAYER_LISTS_FLAG, parseListStyle } from "./tree.ts";
@@ -20,11 +21,18 @@ export const kvLayersCommand: Command = {
   writes: false,
   help: "Merges documents, or folders that end in /, and shows each value with its layer. Later layers win. With optional: before its name, a layer may be missing:\n\n    $ kvorum kv layers shop/settings shop/production optional:shop/override",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  flags: [JSON_FORMAT_FLAG, LAYER_LISTS_FLAG],
+  flags: [
+    { name: "allow-incomplete", kind: "bool", help: "Accepts a folder of which ACLs hide a part." },
+    JSON_FORMAT_FLAG,
+    LAYER_LISTS_FLAG,
+  ],
   run: runWithClient("Error", async (client, flags, terminal) => {
     const layers = parseLayers(flags.rest, parseListStyle(flags));
     const isJson = wantsJson(flags);
-    await using mirror = await mirrorLayers(client, layers, (merged) => merged, { onError() {} });
+    await using mirror = await mirrorLayers(client, layers, (merged) => merged, {
+      ...readIncompleteOptions(flags),
+      onError() {},
+    });
     const settings = mirror.value;
     if (isJson) terminal.print(indentJson(formatSpelledJson(buildReport(settings))));
     else terminal.print(formatTable(settings));

@@ -25,6 +25,11 @@ export function readAclConfig(reader: ConfigReader): AclConfig {
   const enabled = reader.has("acl.enabled")
     ? others.enabled
     : reader.string("acl_datacenter") !== "";
+  if (!enabled && !reader.has("acl.enabled") && defaultPolicy === "deny")
+    reader.errors.push(
+      'acl.default_policy is "deny", but ACLs are off, so everyone would have full access. ' +
+        "Set acl.enabled to true, or to false if ACLs should stay off",
+    );
   const known = DOWN_POLICIES.find((policy) => policy === downPolicy);
   if (enabled && defaultPolicy !== "allow" && defaultPolicy !== "deny")
     reader.errors.push(

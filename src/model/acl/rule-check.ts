@@ -47,11 +47,11 @@ export function* findRuleMistakes(text: string): Generator<void, readonly RuleMi
   yield* forEachInSteps(listIgnoredParts(tree), (message) => {
     if (message !== undefined) mistakes.push({ kind: "keyword", message });
   });
-  const keyPrefixes = new Set(
-    named.flatMap(({ resource, name, isPrefix }) => (resource === "key" && isPrefix ? name : [])),
+  const prefixes = new Set(
+    named.flatMap(({ resource, name, isPrefix }) => (isPrefix ? `${resource} ${name}` : [])),
   );
   yield* forEachInSteps(named, (rule) => {
-    const message = describeNameMistake(rule, keyPrefixes);
+    const message = describeNameMistake(rule, prefixes);
     if (message !== undefined) mistakes.push({ kind: "name", message });
   });
   return mistakes;
@@ -119,14 +119,16 @@ function isBlock(value: JsonValue | undefined): boolean {
   return toBlocks(value).length === (Array.isArray(value) ? value.length : 1);
 }
 
-function describeNameMistake(
-  rule: NamedRule,
-  keyPrefixes: ReadonlySet<string>,
-): string | undefined {
+function describeNameMistake(rule: NamedRule, prefixes: ReadonlySet<string>): string | undefined {
   const { resource, name, isPrefix } = rule;
   const format = (ruleName: string, asPrefix: boolean): string =>
     `${resource}${asPrefix ? "_prefix" : ""} ${JSON.stringify(ruleName)}`;
   const head = format(name, isPrefix);
+  if (name !== name.trim())
+    return `${head}: the space is a part of the name. Use ${format(name.trim(), isPrefix)}`;
+  const [variable] = /\$\{[^}]*\}/.exec(name) ?? [];
+  if (variable !== undefined)
+    return `${head}: ${variable} is not replaced in a policy. Write its value instead`;
   const relative = resource === "key" ? name.replace(/^\/+/, "") : name;
   const star = relative.indexOf("*");
   if (star !== -1) {
@@ -143,7 +145,7 @@ function describeNameMistake(
   // A listing is authorized by its folder's own name, and a query template can have an empty name.
   // Beside a prefix rule for the same folder, an exact rule is a deliberate exception.
   const isDeliberate =
-    resource === "query" || rule.access === "list" || (resource === "key" && keyPrefixes.has(name));
+    resource === "query" || rule.access === "list" || prefixes.has(`${resource} ${name}`);
   if (isDeliberate) return undefined;
   return `${head} matches only that exact name, and nothing under it. Use ${format(name, true)}`;
 }

@@ -37,6 +37,8 @@ export interface SettingsOptions<T>
   readonly document?: boolean | undefined;
   /** The value of `-lists` with which a folder was applied. By default, a list is text. */
   readonly lists?: ListStyle | undefined;
+  /** Accepts a folder of which ACLs hide a part. By default, such settings are unreadable. */
+  readonly allowIncomplete?: boolean | undefined;
   /** Saves the last valid settings, for a start while the stored ones are unreadable or invalid. */
   readonly cacheFile?: string | undefined;
   /** Receives the settings after each valid change. */
@@ -46,6 +48,8 @@ export interface SettingsOptions<T>
 }
 
 interface LayerOptions<T> extends Omit<SettingsOptions<T>, "document" | "lists"> {
+  /** Tells the user how to set `allowIncomplete`. */
+  readonly incompleteRemedy?: string;
   /** Runs when the settings are current and valid again after an error. */
   readonly onRecovery?: () => void;
   /** Receives the function that saves new settings in `cacheFile`, which otherwise happens at once. */
@@ -64,7 +68,7 @@ export interface SettingsMirror<T> extends AsyncDisposable {
 type SettingsDecoder<T> = (settings: MergedSettings) => T | Promise<T>;
 
 const OPTIONS = [
-  ...["document", "lists", "cacheFile", "onChange", "onError"],
+  ...["document", "lists", "allowIncomplete", "cacheFile", "onChange", "onError"],
   ...["datacenter", "stale", "stream", "signal"],
 ];
 
@@ -177,6 +181,7 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
 
   async connect(client: Client): Promise<void> {
     const options = this.#options;
+    const { allowIncomplete, incompleteRemedy = 'pass "allowIncomplete: true"' } = options;
     const cache = openMirrorCache(client, this.#subject, options);
     const saved = await cache?.load();
     if (saved !== undefined) await this.#accept(new KeySnapshot(saved.entries));
@@ -184,6 +189,7 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
     this.#view = await watchKeys(client, selectLayerKeys(this.#layers), {
       ...options,
       atStart: this.#valid === undefined ? "reject" : "fall-back",
+      incompleteRemedy: allowIncomplete ? undefined : incompleteRemedy,
       getKnownKeys: () => [...(this.#valid?.stored.keys() ?? [])],
       onChange: () => void this.#refresh(),
       onError: (error) => this.#report(error),

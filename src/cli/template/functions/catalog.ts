@@ -31,12 +31,22 @@ export function createCatalogFunctions(rendering: Rendering): FunctionTable {
     service: (...args) => (args.length === 0 || args[0] === "" ? [] : readService(rendering, args)),
     services(...args) {
       const { dc } = parseQuery("services", args);
-      const query = createCatalogQuery("the services", "/v1/catalog/services", { dc });
+      const query = createCatalogQuery(
+        "the services",
+        "/v1/catalog/services",
+        { dc },
+        { all: "services" },
+      );
       return rendering.read(query, decodeServiceNames) ?? [];
     },
     nodes(...args) {
       const { dc, near } = parseQuery("nodes", args);
-      const query = createCatalogQuery("the nodes", "/v1/catalog/nodes", { dc, near });
+      const query = createCatalogQuery(
+        "the nodes",
+        "/v1/catalog/nodes",
+        { dc, near },
+        { all: "nodes" },
+      );
       return rendering.read(query, (json) => decodeNodes(json, near === undefined)) ?? [];
     },
     node(...args) {

@@ -1,17 +1,19 @@
 // The inputs of templates other than the values of keys.
 import {
-  buildKvUrlPath,
-  Client,
-  createDenialError,
+  createHiddenPartError,
+  findHiddenPart,
+  type ListOutcome,
   type ListParser,
+  type ListSubject,
   type Query as QueryParameters,
   runBlockingQuery,
 } from "../../../api/client/index.ts";
 import { MAX_TEMPLATE_LENGTH } from "../../../lib/template/budget.ts";
 import { fromTemplateBytes } from "../../../lib/template/bytes.ts";
-import { ignoreOperationalError, KvorumError } from "../../../lib/util/errors.ts";
+import { ignoreOperationalError } from "../../../lib/util/errors.ts";
 import { asJsonObject, asStrings, type JsonValue } from "../../../lib/util/json.ts";
 import type { AdvisingClient } from "../../advising-client.ts";
+import { INCOMPLETE_REMEDY } from "../../hidden-by-acls.ts";
 import { readFileUpTo } from "../../input.ts";
 
 const READ_TIMEOUT_MS = 30_000;
@@ -65,36 +67,28 @@ export function createCatalogQuery(
   subject: string,
   path: string,
   parameters: QueryParameters,
-  scope?: { readonly service: string } | { readonly prefix: string } | { readonly node: string },
+  listed: ListSubject,
 ): Query {
-  const [node, listed] = scope && "node" in scope ? [scope.node] : [undefined, scope];
-  const endpoint = {
-    path,
-    query: { ...parameters, wait: BLOCKING_WAIT },
-    blocking: "index",
-    mayBeAbsent: listed !== undefined && "prefix" in listed,
-    ...(listed && { subject: listed }),
-  } as const;
+  const query = { ...parameters, wait: BLOCKING_WAIT };
+  const endpoint = { path, query, blocking: "index", mayBeAbsent: false } as const;
   return {
     id: path + JSON.stringify(parameters),
     subject,
-    async read({ client, allowsIncomplete, signal, parser }, index) {
+    async read(context, index) {
+      const { client, signal, parser } = context;
       const timeoutMs = index === undefined ? READ_TIMEOUT_MS : BLOCKING_TIMEOUT_MS;
       const result = await runBlockingQuery(client, endpoint, { index, signal, timeoutMs, parser });
-      const { value, isFiltered, mayBeHidden } = result;
-      // An anonymous caller is not told of hidden rows. With `listed`, the client has asked for the
-      // rules instead. Otherwise it helps that a datacenter always has a node and a service.
-      const mayBeEmpty = listed !== undefined || (value === null && hasToken(client));
-      if (mayBeHidden && (isFiltered || !mayBeEmpty))
-        throw node === undefined
-          ? new KvorumError("permission-denied", "Permission denied: ACLs hide all results")
-          : createDenialError(`node "${node}": read`);
-      if (isFiltered && !allowsIncomplete)
-        throw new KvorumError(
-          "permission-denied",
-          "Permission denied: ACLs hide some results. Use a token that can read all of them, or add -allow-incomplete",
-        );
-      return result;
+      await rejectHiddenPart(context, listed, parameters, result);
+      if (!result.mayBeHidden) return result;
+      // The permission may be newer than the empty result.
+      const limits = { signal, timeoutMs: READ_TIMEOUT_MS };
+      const repeated = await runBlockingQuery(client, endpoint, {
+        index: undefined,
+        ...limits,
+        parser,
+      });
+      if (repeated.isFiltered) await rejectHiddenPart(context, listed, parameters, repeated);
+      return repeated;
     },
   };
 }
@@ -104,17 +98,27 @@ export function createCatalogQuery(
  * keys notices later losses, but cannot know what was hidden before it began.
  */
 export function createPrefixAccessQuery(prefix: string, datacenter: string): Query {
-  const parameters = { keys: true, dc: datacenter || undefined };
-  const subject = `the keys under "${prefix}"`;
-  const listing = createCatalogQuery(subject, buildKvUrlPath(prefix), parameters, { prefix });
   return {
-    ...listing,
+    id: `access ${JSON.stringify([datacenter, prefix])}`,
+    subject: `the keys under "${prefix}"`,
     pollMs: Number.POSITIVE_INFINITY,
     async read(context) {
-      await listing.read({ ...context, parser: undefined }, undefined);
+      await rejectHiddenPart(context, { prefix }, { dc: datacenter || undefined });
       return { value: null };
     },
   };
+}
+
+async function rejectHiddenPart(
+  { client, allowsIncomplete, signal }: QueryContext,
+  listed: ListSubject,
+  query: QueryParameters,
+  outcome?: ListOutcome,
+): Promise<void> {
+  const options = { query, signal, timeoutMs: READ_TIMEOUT_MS };
+  const hidden = await findHiddenPart(client, listed, options, outcome);
+  if (hidden === undefined || (hidden.extent === "some" && allowsIncomplete)) return;
+  throw createHiddenPartError(hidden, "results", INCOMPLETE_REMEDY);
 }
 
 /** With `omitsFailing`, the result lacks the other datacenters that have no leader. */
@@ -148,8 +152,4 @@ export function createFileQuery(path: string): Query {
       return { value: fromTemplateBytes(await readFileUpTo(path, MAX_TEMPLATE_LENGTH)) };
     },
   };
-}
-
-function hasToken(client: Client): boolean {
-  return Boolean(Client.getOptions(client).token);
 }

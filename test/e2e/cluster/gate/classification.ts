@@ -35,7 +35,7 @@ const ROUTES = {
     PUT /v1/agent/maintenance; GET /v1/agent/health/service/id/*id;
     GET /v1/agent/health/service/name/*name; PUT /v1/event/fire/*name; GET /v1/event/list;
     GET /v1/agent/journal; GET /v1/watch; GET /v1/coordinate/datacenters;
-    GET /v1/changes/access;
+    GET /v1/changes/access; GET /v1/agent/catalog-access;
     GET /v1/changes/kv/*prefix; GET /v1/changes/service/*service;
     GET /v1/coordinate/nodes; GET /v1/coordinate/node/*node; PUT /v1/coordinate/update;
     GET /v1/acl/token/self; POST /v1/acl/login; POST /v1/acl/logout; GET /v1/acl/replication;

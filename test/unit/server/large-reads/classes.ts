@@ -145,6 +145,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/agent/host /v1/agent/services /v1/agent/service/*id /v1/agent/checks /v1/agent/watchers
     /v1/agent/check/transitions/*id /v1/agent/health/service/id/*id /v1/backup/directory
     /v1/agent/health/service/name/*name /v1/event/list /debug/pprof/*profile
+    /v1/agent/catalog-access
     /v1/internal/ui/warnings`),
   "is paged, as `volumes.test.ts` checks": words(`
     /v1/volumes /v1/volume/info/*name /v1/backup/volumes`),

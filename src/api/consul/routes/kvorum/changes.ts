@@ -103,6 +103,17 @@ export const changeRoutes: readonly Route[] = [
   },
   {
     method: "GET",
+    path: "/v1/agent/catalog-access",
+    description: "Check whether this datacenter's ACLs hide nodes or services from the token",
+    parameters: [
+      queryParam("all", "text", "The list to check: `nodes` or `services`"),
+      queryParam("node", "text", "The node whose services to check, instead of a list"),
+    ],
+    responses: { 200: "MissingPermission or PartlyDenied, as for `/v1/changes/access`" },
+    handle: checkCatalogAccess,
+  },
+  {
+    method: "GET",
     path: "/v1/agent/watchers",
     description: "List this agent's change streams, and the index that each has been sent",
     parameters: [],
@@ -112,6 +123,21 @@ export const changeRoutes: readonly Route[] = [
     handle: (_call, context) => listWatchers(context),
   },
 ];
+
+/** Reads only the token's rules, so it reveals no data, and asks no server once they are cached. */
+function checkCatalogAccess(
+  { query }: HttpApiRequest,
+  { authorizer }: RouteContext,
+): RouteResponse {
+  const resource = query.get("all") === "nodes" ? "node" : "service";
+  const isReadable = query.has("node")
+    ? authorizer.allows("node", query.get("node"), "read")
+    : authorizer.allowsAnyReadUnder(resource, "");
+  if (!isReadable)
+    return jsonResponse(JSON.stringify({ MissingPermission: authorizer.lastDenial }));
+  const isPartlyDenied = !authorizer.allowsAllUnder(resource, "", "read");
+  return jsonResponse(JSON.stringify({ PartlyDenied: isPartlyDenied || undefined }));
+}
 
 function listWatchers({ authorizer, config, platform }: RouteContext): RouteResponse {
   requirePermission(authorizer, authorizer.allows("agent", config.nodeName, "read"));

@@ -89,6 +89,7 @@ export const UNRELATED_ROUTES: readonly string[] = [
   "/v1/agent/version",
   "/v1/acl/token/self",
   "/v1/changes/access",
+  "/v1/agent/catalog-access",
   "/v1/acl/info/*id",
   "/v1/acl/replication",
   "/v1/openapi.json",

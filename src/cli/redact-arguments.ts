@@ -3,6 +3,11 @@ import { readFileSync, writeFileSync } from "node:fs";
 /** File that holds the main thread's name, which `pidof`, `killall` and `top` use. */
 const THREAD_NAME = "/proc/self/comm";
 const HIDDEN = "***";
+/** The options with secrets that come from consul-template and envconsul. */
+const TOOL_SECRETS = [
+  ...["auth", "consul-auth", "consul-token", "exec-env-custom"],
+  ...["vault-token", "vault-k8s-service-account-token"],
+];
 
 /**
  * Flags with secret values, by command. The empty key applies to all commands. `-hcl` is included
@@ -12,8 +17,10 @@ const SECRETS: { readonly [command: string]: readonly string[] } = {
   "": ["token"],
   acl: ["secret", "kubernetes-service-account-jwt"],
   agent: ["encrypt", "hcl"],
+  env: TOOL_SECRETS,
   keyring: ["install", "remove", "use"],
   notify: ["url", "secret"],
+  template: TOOL_SECRETS,
 };
 
 /** Matches an auto-join entry with credentials, and captures the flag before it, if any. */

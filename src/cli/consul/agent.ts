@@ -1,4 +1,3 @@
-import { readFile, rm, writeFile } from "node:fs/promises";
 import {
   AGENT_FLAGS,
   ConfigError,
@@ -32,7 +31,8 @@ import {
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { FileError, toFileError } from "../../lib/util/file-error.ts";
+import { FileError } from "../../lib/util/file-error.ts";
+import { writePidFile } from "../pid-file.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { AgentStateFileWriter } from "../agent-files.ts";
 import { formatBanner, formatDevModeHints } from "../agent-output.ts";
@@ -160,7 +160,8 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
     );
     signals.markStarted();
     await files.recordStart({ ...running.agent.config, dataDir });
-    await writePid(config.pidFile, scope);
+    const pidFile = await writePidFile(config.pidFile);
+    scope.defer(async () => pidFile?.[Symbol.asyncDispose]());
   } catch (error) {
     log.release();
     if (error instanceof StartupAbortedError) return getExitCode(error.reason);
@@ -193,20 +194,6 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   onStopping();
   await manager.done;
   return getExitCode(reason);
-}
-
-async function writePid(path: string, scope: Scope): Promise<void> {
-  if (path === "") return;
-  try {
-    await writeFile(path, String(process.pid));
-  } catch (error) {
-    throw toFileError(error, "open", path);
-  }
-  scope.defer(async () => {
-    const owner = await readFile(path, "utf8").catch(() => "");
-    // Remove the PID file only if another agent has not overwritten it.
-    if (owner === String(process.pid)) await rm(path, { force: true });
-  });
 }
 
 /**

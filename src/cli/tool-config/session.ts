@@ -1,8 +1,7 @@
 // The life cycle that `kvorum template` and `kvorum env` share: settings, signals and exit codes.
-import { readFile, rm, writeFile } from "node:fs/promises";
 import { limitConnections } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { toFileError } from "../../lib/util/file-error.ts";
+import { writePidFile } from "../pid-file.ts";
 import { KVORUM_VERSION } from "../../model/index.ts";
 import type { AdvisingClient } from "../advising-client.ts";
 import { createClientFromFlags } from "../api-flags.ts";
@@ -121,18 +120,4 @@ async function runJob({ settings, job, client }: Setup, program: ToolProgram): P
     client.adviseOnFailure(error);
     throw error;
   }
-}
-
-/** Disposal removes the file, unless another process has replaced it. Rejects with `FileError`. */
-async function writePidFile(path: string | undefined): Promise<AsyncDisposable | undefined> {
-  if (!path) return undefined;
-  const pid = String(process.pid);
-  await writeFile(path, pid).catch((error: unknown) => {
-    throw toFileError(error, "write", path);
-  });
-  return {
-    async [Symbol.asyncDispose]() {
-      if ((await readFile(path, "utf8").catch(() => "")) === pid) await rm(path, { force: true });
-    },
-  };
 }

@@ -21,6 +21,8 @@ export interface RuleMistake {
   readonly kind: "keyword" | "name";
   /** Names the rule and the fix. */
   readonly message: string;
+  /** Set for a `write` rule. It restricts nothing, so its failure to match exposes nothing. */
+  readonly isGrant?: boolean;
 }
 
 /** Rules of current Consul for features that Kvorum lacks. Ignoring them exposes nothing. */
@@ -52,7 +54,8 @@ export function* findRuleMistakes(text: string): Generator<void, readonly RuleMi
   );
   yield* forEachInSteps(named, (rule) => {
     const message = describeNameMistake(rule, prefixes);
-    if (message !== undefined) mistakes.push({ kind: "name", message });
+    if (message !== undefined)
+      mistakes.push({ kind: "name", message, isGrant: rule.access === "write" });
   });
   return mistakes;
 }
@@ -96,7 +99,9 @@ function* listIgnoredParts(tree: JsonObject): Generator<string | undefined> {
   for (const [spelling, value] of Object.entries(tree)) {
     const keyword = spelling.toLowerCase();
     const resource = NAMED_RESOURCES.find((each) => [each, `${each}_prefix`].includes(keyword));
-    if (!KEYWORDS.has(keyword) && !UNUSED_KEYWORDS.includes(keyword)) {
+    if (keyword === "namespace" || keyword === "partition") {
+      yield `"${spelling}" needs Consul Enterprise, so its rules are ignored. Move them out of the block`;
+    } else if (!KEYWORDS.has(keyword) && !UNUSED_KEYWORDS.includes(keyword)) {
       const fix = findClosestWord(keyword, [...KEYWORDS]) ?? `one of ${[...KEYWORDS].join(", ")}`;
       yield `${JSON.stringify(spelling)} is not a kind of rule. Use ${fix}`;
     }

@@ -199,6 +199,15 @@ describe("a policy with a rule that cannot match [slow]", () => {
     assert.deepEqual(await json("GET acl/policies"), before);
   });
 
+  it("gets only a warning if the rule grants write", async () => {
+    const grant = 'node "" { policy = "write" }';
+    const create = (rules: string) => run("acl", "policy", "create", "-name=w", "-rules", rules);
+    assert.equal((await create(`${grant}\n${WILDCARD}`)).code, 1);
+    const { code, err } = await create(grant);
+    assert.equal(code, 0);
+    assert.match(err, /^Warning: node "".*Use node_prefix ""/);
+  });
+
   it("is refused over HTTP only on request, and only after authorization", async () => {
     const { ID } = await json("PUT acl/policy", { Name: "http", Rules: TYPO });
     for (const path of ["acl/policy", `acl/policy/${ID}`]) {

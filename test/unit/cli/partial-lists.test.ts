@@ -47,7 +47,11 @@ describe("readers that pass a list on [slow]", () => {
   };
   const run = (line: string, secret: string, option = "", address = agent.httpAddress) =>
     kvorum(line.replace("OPTION", option).split(/ +/), {
-      env: { PATH: process.env["PATH"] ?? "", CONSUL_HTTP_ADDR: address, CONSUL_HTTP_TOKEN: secret },
+      env: {
+        PATH: process.env["PATH"] ?? "",
+        CONSUL_HTTP_ADDR: address,
+        CONSUL_HTTP_TOKEN: secret,
+      },
     });
 
   before(async () => {

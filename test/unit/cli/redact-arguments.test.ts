@@ -14,6 +14,8 @@ describe("command-line redaction", () => {
     ["swarm join --token @join.token 10.0.0.1:2377", undefined],
     ["acl set-agent-token agent -", undefined],
     ["kv get -token-file=/t token", undefined],
+    ["template -consul-token=s -config=a.hcl", "template -consul-token=*** -config=a.hcl"],
+    ["env -consul-auth u:p -prefix=a run", "env -consul-auth *** -prefix=a run"],
     ["service create --secret db nginx", undefined],
   ];
   for (const [input, expected] of lines) {

@@ -167,7 +167,8 @@ describe("the library under adverse conditions [slow]", () => {
       for (const key of ["host", "rate", "secret"]) await admin.kv.put(`${name}/${key}`, "1");
       const reader = await createToken(name, rules);
       using client = agent.client({ token: reader.secret });
-      const options = { stream, document: false, cacheFile: join(directory, name), onError() {} };
+      const cacheFile = join(directory, name);
+      const options = { stream, document: false, allowIncomplete: true, cacheFile, onError() {} };
       const start = () => client.mirrorSettings(name, (all) => Object.keys(all).join(), options);
       {
         await using settings = await start();

@@ -3,6 +3,7 @@ import type { JsonObject } from "../../../lib/util/json.ts";
 import { runAllSteps } from "../../../lib/util/steps.ts";
 import { findRuleMistakes, formatRuleMistakes } from "../../../model/acl/index.ts";
 import type { Terminal } from "../../command.ts";
+import { escapeToSingleLine } from "../../escape.ts";
 import type { FlagSet, FlagSpec } from "../../flags.ts";
 import { readTextArgument } from "../../input.ts";
 import { formatAclMetadataLines, toDisplayText } from "./format.ts";
@@ -101,16 +102,29 @@ async function buildBody(
 
 async function readRules(flags: FlagSet, terminal: Terminal): Promise<string> {
   const rules = await readTextArgument(flags.string("rules"), terminal);
-  rejectRuleMistakes(rules, flags.bool("literal-names"));
+  rejectRuleMistakes(rules, flags.bool("literal-names"), (message) =>
+    terminal.error(`Warning: ${escapeToSingleLine(message)}`),
+  );
   return rules;
 }
 
-/** Throws `BadRequestError` if a rule cannot match what it appears to. */
-export function rejectRuleMistakes(rules: string, allowsLiteralNames: boolean): void {
-  const mistakes = runAllSteps(findRuleMistakes(rules)).filter(
+/**
+ * Throws `BadRequestError` if a rule cannot match what it appears to. With `warn`, such a rule is
+ * only reported if it grants `write`.
+ */
+export function rejectRuleMistakes(
+  rules: string,
+  allowsLiteralNames: boolean,
+  warn?: (message: string) => void,
+): void {
+  const found = runAllSteps(findRuleMistakes(rules)).filter(
     ({ kind }) => kind === "keyword" || !allowsLiteralNames,
   );
-  if (mistakes.length === 0) return;
+  const mistakes = found.filter(({ isGrant }) => warn === undefined || !isGrant);
+  if (mistakes.length === 0) {
+    for (const { message } of found) warn?.(message);
+    return;
+  }
   const advice = mistakes.some(({ kind }) => kind === "name")
     ? "\nIf the names are meant exactly as written, add -literal-names"
     : "";

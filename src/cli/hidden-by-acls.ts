@@ -1,4 +1,9 @@
-import { type Client, findHiddenPart, type ListOutcome } from "../api/client/index.ts";
+import {
+  type Client,
+  findHiddenPart,
+  type HiddenPart,
+  type ListOutcome,
+} from "../api/client/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { isJsonObject } from "../lib/util/json.ts";
 import { AdvisingClient } from "./advising-client.ts";
@@ -48,13 +53,13 @@ export async function explainEmptyPrefix(
   }
 }
 
-/** Returns how many of the keys under a prefix ACLs hide. Pass the outcome of a read, if it is known. */
-export async function findHiddenKeys(
+/** Returns the part of a prefix that ACLs hide. Pass the outcome of a read, if it is known. */
+export function findHiddenKeys(
   client: Client,
   prefix: string,
   outcome?: ListOutcome,
-): Promise<"all" | "some" | undefined> {
-  return (await findHiddenPart(client, { prefix }, { query: client.readQuery }, outcome))?.extent;
+): Promise<HiddenPart | undefined> {
+  return findHiddenPart(client, { prefix }, { query: client.readQuery }, outcome);
 }
 
 /** Creates the error for a read of a prefix whose keys ACLs hide. */

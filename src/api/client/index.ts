@@ -23,6 +23,7 @@ export {
   createDenialError,
   createHiddenPartError,
   findHiddenPart,
+  type HiddenPart,
   isFilteredByAcls,
   isHiddenResult,
   isRefusal,

@@ -32,7 +32,6 @@ import {
 import { assertNever } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
-import { writePidFile } from "../pid-file.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { AgentStateFileWriter } from "../agent-files.ts";
 import { formatBanner, formatDevModeHints } from "../agent-output.ts";
@@ -41,6 +40,7 @@ import type { Command, Terminal } from "../command.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
 import { withJournaldErrorPriority } from "../journald.ts";
 import { LogOutput } from "../log-output.ts";
+import { writePidFile } from "../pid-file.ts";
 import { ShutdownDeadline } from "../shutdown-deadline.ts";
 import { StartupSignalBuffer } from "../startup-signals.ts";
 import { SystemdNotifier } from "../systemd.ts";

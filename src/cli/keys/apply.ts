@@ -111,8 +111,8 @@ export const kvApplyCommand: Command = {
         `Cannot prune, because the source is an export that was empty or lacked hidden keys. Omit -prune, or complete the source and remove its entry ${INCOMPLETE_MARK_TITLE}`,
       );
     const hidden = isReadOnly ? await findHiddenKeys(client, prefix) : undefined;
-    if (hidden === "all") throw createHiddenKeysError(prefix);
-    if (hidden === "some")
+    if (hidden?.missingPermission) throw createHiddenKeysError(prefix);
+    if (hidden !== undefined)
       terminal.error(
         `Warning: the token cannot read all keys under "${escapeToSingleLine(prefix)}", so hidden keys count as missing. Use a token that can, or a narrower prefix`,
       );

@@ -1,13 +1,13 @@
 // The life cycle that `kvorum template` and `kvorum env` share: settings, signals and exit codes.
 import { limitConnections } from "../../api/client/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { writePidFile } from "../pid-file.ts";
 import { KVORUM_VERSION } from "../../model/index.ts";
 import type { AdvisingClient } from "../advising-client.ts";
 import { createClientFromFlags } from "../api-flags.ts";
 import type { Terminal } from "../command.ts";
 import { failAs, reportCommandError } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
+import { writePidFile } from "../pid-file.ts";
 import { applyConnection } from "./connection.ts";
 import { loadSettings } from "./load.ts";
 import type { Settings } from "./settings.ts";

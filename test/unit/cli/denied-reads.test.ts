@@ -165,7 +165,7 @@ describe("a list that a rule hides while ACLs allow by default [slow]", () => {
     const put = async (path: string, body: object) =>
       asJsonObject(await root.json("PUT", `/v1/acl/${path}`, { body: JSON.stringify(body) }));
     await until("the token works", () => root.kv.put("app/a", "1"));
-    for (const key of ["team/own/a", "team/other"]) await root.kv.put(key, "1");
+    await root.kv.put("team/other", "1");
     const Rules = `key_prefix "app/" { policy = "deny" }
       key_prefix "team/" { policy = "deny" }
       key_prefix "team/own/" { policy = "read" }

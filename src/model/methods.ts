@@ -33,6 +33,7 @@ import type {
 } from "./catalog.ts";
 import type { ChangePage, ChangeSubject } from "./changes.ts";
 import type { ConfigEntryInput, ConfigEntryRow } from "./config-entries.ts";
+import { CONSUMER_METHODS } from "./consumers.ts";
 import type { DatacenterCoordinates, NodeCoordinate } from "./coordinate.ts";
 import type {
   CatalogNodeDetails,
@@ -573,6 +574,7 @@ export const RPC_METHODS = {
   ),
 
   ...ANSWER_METHODS,
+  ...CONSUMER_METHODS,
   ...NOTIFICATION_METHODS,
   ...KEY_HISTORY_METHODS,
   ...WORKLOAD_METHODS,

@@ -146,6 +146,14 @@ export const COMPOSED_SENTENCES = {
   "check-last-failure": "last failure: {text}",
   "fix-flapping":
     "If its brief failures are harmless, raise the check's timeout or failures_before_critical. To keep an unsteady instance out, raise success_before_passing",
+  "consumer-rejected":
+    "{name} has failed with new settings on {names}, so their rollout has stopped",
+  "consumer-invalid": "{name} cannot use the stored data on {names}, and keeps the earlier version",
+  "consumer-check": "The check of {name} has failed on {names}, so it keeps its earlier files",
+  "consumer-reload": "The command that applies a change to {name} has failed on {names}",
+  "consumer-denied": "The token of {name} on {names} is denied, deleted or expired",
+  "consumer-no-contact": "{name} on {names} has missed a change, and no longer reports",
+  "fix-consumer": "List the instances, their keys and their errors: {command}",
   "token-expiring": "This ACL token expires at {time}",
   "token-expired": "This ACL token expired at {time}",
   "token-of-agent": "it is the {name} token of {names}",

@@ -12,6 +12,7 @@ import {
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
 import type { BootstrapVoteTracker } from "./bootstrap-votes.ts";
+import type { ConsumerService } from "./consumers/service.ts";
 import type { Journal } from "./event-log/index.ts";
 import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
 import type { LeadershipTracker } from "./leadership.ts";
@@ -73,6 +74,7 @@ export interface ServerContext {
   readonly restoreAttempts: RestoreAttempts;
   readonly verifier: ReplicaVerifier;
   readonly problemStarts: ProblemStartTracker;
+  readonly consumers: ConsumerService;
   readonly flappingChecks: FlappingCheckTracker;
   readonly keyRollout: KeyRolloutTracker;
   readonly presentedTokens: PresentedTokenTracker;

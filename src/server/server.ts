@@ -8,6 +8,7 @@ import { NOOP_AUTH_METHOD_SERVICE } from "./auth-method-service.ts";
 import { createServerBackends } from "./backends.ts";
 import { BootstrapVoteTracker } from "./bootstrap-votes.ts";
 import { ClusterBootstrapper } from "./bootstrapper.ts";
+import { ConsumerService } from "./consumers/service.ts";
 import type { ServerContext } from "./context.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import { createNoopGossipPoolService } from "./endpoints/pools.ts";
@@ -273,6 +274,7 @@ function createContext({
     computedReads: new FairQueue("computed", clock),
     largeTransactions: new FairQueue("transactions", clock),
     problemStarts: new ProblemStartTracker(),
+    consumers: new ConsumerService(),
     flappingChecks: new FlappingCheckTracker(clock),
     keyRollout: new KeyRolloutTracker(),
     presentedTokens,

@@ -14,6 +14,7 @@ import type {
   CheckDefinition,
   CheckTiming,
   CheckTransition,
+  ConsumerReport,
   FireEventRequest,
   KubernetesEndpoint,
   LocalCheck,
@@ -303,6 +304,15 @@ export interface AgentAclService {
   setToken(name: string, token: string): Promise<{ readonly isPersisted: boolean }>;
 }
 
+/** The programs that report to this agent which versions of keys and services they use. */
+export interface AgentConsumers {
+  find(id: string): ConsumerReport | undefined;
+  update(id: string, sequence: number, report: ConsumerReport): void;
+  remove(id: string): void;
+  hasTurn(id: string): boolean;
+  waitForTurn(id: string): Promise<void>;
+}
+
 export interface HttpOptions {
   readonly backend: RpcBackend;
   readonly agent: AgentApi;
@@ -314,6 +324,8 @@ export interface HttpOptions {
   readonly outcomes?: RequestOutcomes | undefined;
   /** If omitted, the `cached` parameter is ignored. */
   readonly cache?: AgentReadCache | undefined;
+  /** If omitted, the reports of consumers are refused. */
+  readonly consumers?: AgentConsumers | undefined;
   readonly config: HttpConfig;
   readonly platform: Pick<Platform, "clock" | "random" | "log" | "metrics" | "audit">;
   /**

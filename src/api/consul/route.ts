@@ -11,7 +11,7 @@ import type { WriteQueue } from "./write-queue.ts";
 /** The dependencies available to route handlers. */
 export type RouteContext = Pick<
   HttpOptions,
-  "backend" | "agent" | "callers" | "cache" | "config" | "platform"
+  "backend" | "agent" | "callers" | "cache" | "consumers" | "config" | "platform"
 > & {
   readonly clientLimits: PerClientLimiter;
   readonly writes: WriteQueue;

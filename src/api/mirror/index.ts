@@ -9,6 +9,14 @@ export {
   type KeyEvent,
   streamChanges,
 } from "./changes.ts";
+export {
+  ConsumerReporter,
+  type ConsumerStatus,
+  type InputVersion,
+  listConsumerInputs,
+  toReadProblem,
+  UNKNOWN_VERSION,
+} from "./consumer-reporter.ts";
 export { type KeySelection, KeySnapshot } from "./key-snapshot.ts";
 export { type KeyView, watchKeys } from "./key-view.ts";
 export { type Mirror, type MirrorOptions, mirrorPrefix, watchEntries } from "./mirror.ts";

@@ -1,7 +1,15 @@
-import { type KeySelection, trimLeadingSlashes } from "./key-snapshot.ts";
+import { type ConsumerSubject, MAX_CONSUMER_INPUTS } from "../../model/index.ts";
+import type { InputVersion } from "./consumer-reporter.ts";
+import { type KeySelection, type KeySnapshot, trimLeadingSlashes } from "./key-snapshot.ts";
 
 /** Leaves half of a client's streams to other watches, and fits in one transaction. */
 const MAX_PREFIXES = 64;
+
+interface MirrorPosition {
+  readonly prefix: string;
+  readonly index: number;
+  readonly isEmpty: boolean;
+}
 
 /** Matches keys against a selection, and chooses the prefixes that must be watched for it. */
 export class KeyFilter {
@@ -17,6 +25,30 @@ export class KeyFilter {
     this.folders = new Set(folders.map(trimLeadingSlashes));
     this.prefixes = choosePrefixes([...this.keys, ...this.folders]);
     this.#partialNames = [...this.folders].filter((folder) => !folder.endsWith("/"));
+  }
+
+  /** Whether the selection has too many names to report, so that its prefixes stand for them. */
+  get reportsPrefixes(): boolean {
+    return this.keys.size + this.folders.size > MAX_CONSUMER_INPUTS;
+  }
+
+  get subjects(): readonly ConsumerSubject[] {
+    const keys = this.reportsPrefixes ? [] : [...this.keys];
+    const prefixes = this.reportsPrefixes ? this.prefixes : [...this.folders];
+    return [
+      ...keys.map((Name) => ({ Kind: "key" as const, Name })),
+      ...prefixes.map((Name) => ({ Kind: "prefix" as const, Name })),
+    ];
+  }
+
+  /** Returns the versions of the subjects in a snapshot that was read at or after these positions. */
+  listVersions(snapshot: KeySnapshot, positions: readonly MirrorPosition[]): InputVersion[] {
+    return this.subjects.map(({ Kind, Name }) => {
+      if (Kind === "key") return { Kind, Name, Version: snapshot.get(Name)?.modifyIndex ?? 0 };
+      const position = positions.find(({ prefix }) => Name.startsWith(prefix));
+      const isEmpty = this.reportsPrefixes ? position?.isEmpty : snapshot.list(Name).length === 0;
+      return { Kind, Name, Version: isEmpty ? 0 : (position?.index ?? 0) };
+    });
   }
 
   includes(key: string): boolean {

@@ -17,6 +17,7 @@ import {
   type KvPair,
 } from "../client/index.ts";
 import type { KeyChange } from "./changes.ts";
+import { type InputVersion, UNKNOWN_VERSION } from "./consumer-reporter.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { type KeySelection, KeySnapshot } from "./key-snapshot.ts";
 import {
@@ -51,6 +52,8 @@ interface KeyViewOptions extends Pick<MirrorOptions, "datacenter" | "stale" | "s
   readonly incompleteRemedy?: string | undefined;
   /** Runs after each new snapshot, and when an error ends. */
   readonly onChange?: () => void;
+  /** Runs whenever `versions` has changed without a new snapshot. */
+  readonly onVersions?: () => void;
   /** Receives each error that leaves the snapshot out of date. */
   readonly onError?: (error: KvorumError) => void;
 }
@@ -59,6 +62,8 @@ interface KeyViewOptions extends Pick<MirrorOptions, "datacenter" | "stale" | "s
 export interface KeyView extends AsyncDisposable {
   /** The last permitted answer of an agent, or `undefined` before the first one. */
   readonly snapshot: KeySnapshot | undefined;
+  /** The versions that `snapshot` has of the selected names, or of their prefixes if they are many. */
+  readonly versions: readonly InputVersion[];
   /** Why `snapshot` may be out of date: an outage, or ACLs that deny a part of the selection. */
   readonly error: KvorumError | undefined;
 }
@@ -81,6 +86,7 @@ export async function watchKeys(
 
 class MirroredKeys implements KeyView {
   snapshot: KeySnapshot | undefined;
+  versions: readonly InputVersion[];
   error: KvorumError | undefined;
   readonly #client: Client;
   readonly #filter: KeyFilter;
@@ -96,6 +102,7 @@ class MirroredKeys implements KeyView {
     this.#client = client;
     this.#filter = filter;
     this.#options = options;
+    this.versions = filter.subjects.map((subject) => ({ ...subject, Version: UNKNOWN_VERSION }));
     this.#isStale = options.stale ?? "stale" in client.readQuery;
   }
 
@@ -121,6 +128,7 @@ class MirroredKeys implements KeyView {
     const refresh = (): void => void this.#refresh();
     const affectsSelection = (change: KeyChange): boolean =>
       change.op === "delete-tree" ||
+      this.#filter.reportsPrefixes ||
       this.#filter.includes(change.op === "set" ? change.entry.key : change.key);
     const options: MirrorOptions = {
       datacenter,
@@ -160,13 +168,20 @@ class MirroredKeys implements KeyView {
     this.#retry?.[Symbol.dispose]();
     if (!this.#isFollowing) return;
     try {
+      // The snapshot is at least as new as the mirrors are now.
+      const positions = [...this.#mirrors].map(([prefix, { index, size }]) => {
+        return { prefix, index: Number(index), isEmpty: size === 0 };
+      });
       const snapshot = await this.#read();
       if (!this.#isFollowing) return;
+      const previousVersions = this.versions;
+      this.versions = this.#filter.listVersions(snapshot, positions);
       const isNew = !isDeepStrictEqual(snapshot.list(), this.snapshot?.list());
       const hasRecovered = this.error !== undefined;
       if (isNew) this.snapshot = snapshot;
       this.error = undefined;
       if (isNew || hasRecovered) this.#options.onChange?.();
+      else if (!isDeepStrictEqual(previousVersions, this.versions)) this.#options.onVersions?.();
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       this.#fail(error);

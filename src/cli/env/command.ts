@@ -7,11 +7,12 @@ import { runTool } from "../tool-config/session.ts";
 import { NEEDS_VAULT } from "../tool-config/table.ts";
 import { prepareEnvJob } from "./job.ts";
 import { SOURCE_FLAGS } from "./key-variables.ts";
+import { ROLLOUT_FLAGS } from "./readiness.ts";
 
 export const envCommand: Command = {
   usage: "env [options] [COMMAND...]",
   writes: false,
-  help: "Runs a program with settings in its environment, without a shell: db.host becomes DB_HOST. Restarts it when a variable changes, forwards signals to it, and exits with its status. The program keeps running while the settings are unreadable or invalid:\n\n    $ kvorum env -from=shop/settings -from=optional:shop/override -- python3 app.py\n\nWithout -from, it takes the options and the configuration files of envconsul, and follows its rules:\n\n    $ kvorum env -prefix=shop/config -upcase -sanitize python3 app.py",
+  help: "Runs a program with settings in its environment, without a shell: db.host becomes DB_HOST. Restarts it when a variable changes, in turns with its other instances, and undoes a change with which it fails. It forwards signals to it, and exits with its status. The program keeps running while the settings are unreadable or invalid:\n\n    $ kvorum env -from=shop/settings -from=optional:shop/override -- python3 app.py\n\nWithout -from, it takes the options and the configuration files of envconsul, and follows its rules:\n\n    $ kvorum env -prefix=shop/config -upcase -sanitize python3 app.py",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     {
@@ -25,7 +26,7 @@ export const envCommand: Command = {
       name: "cache-file",
       kind: "string",
       value: "path",
-      help: "Saves the last settings that worked, and starts from them if the stored ones are unreadable or invalid.",
+      help: "Saves the last settings that worked, and starts from them if the stored ones are unreadable, invalid or not yet proved.",
     },
     {
       name: "from",
@@ -39,6 +40,7 @@ export const envCommand: Command = {
       kind: "strings",
       help: "With -from, the start of each variable's name, such as SHOP_. Otherwise, as in envconsul, a path whose keys become variables, which can be repeated.",
     },
+    ...ROLLOUT_FLAGS,
     ...SOURCE_FLAGS,
     ...listToolFlags("env"),
   ],

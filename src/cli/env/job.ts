@@ -5,6 +5,7 @@ import type { Job } from "../tool-config/session.ts";
 import { decodeValue } from "../tool-config/values.ts";
 import { prepareKeys } from "./key-source.ts";
 import { prepareLayers } from "./layer-source.ts";
+import { parseRolloutOptions } from "./readiness.ts";
 import type { EnvInvocation, SourceContext } from "./source-context.ts";
 
 /** Selects the program and the source of its variables. Throws `BadRequestError`. */
@@ -16,6 +17,7 @@ export function prepareEnvJob(invocation: EnvInvocation): Job {
   const context: SourceContext = {
     ...invocation,
     rules,
+    rollout: parseRolloutOptions(flags, words),
     inherited: applyEnvironmentRules(rules, own),
     buildEnvironment: (variables) =>
       applyEnvironmentRules(rules, { ...own, ...Object.fromEntries(variables) }),

@@ -1,5 +1,6 @@
 // Runs a program with the variables of envconsul's prefixes and services.
 import { once } from "node:events";
+import { realClock } from "../../lib/platform/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { TemplateInputs } from "../template/inputs/inputs.ts";
 import type { SharedQueryContext } from "../template/inputs/queries.ts";
@@ -29,7 +30,9 @@ export function prepareKeys(context: SourceContext): Job["run"] {
   const sources = parseSources(flags, settings, context.env);
   if (sources.length === 0)
     throw new BadRequestError("Name the settings with -from, or with -prefix as in envconsul");
-  const unused = ["cache-file", "lists"].find((name) => flags.has(name));
+  const unused = ["cache-file", "lists", "batch", "ready", "service", "trial"].find((name) =>
+    flags.has(name),
+  );
   if (unused !== undefined) throw new BadRequestError(`The option -${unused} needs -from`);
   const naming: KeyNaming = {
     isSanitized: settings.get("sanitize") === true,
@@ -40,7 +43,14 @@ export function prepareKeys(context: SourceContext): Job["run"] {
   const { minMs: waitMs = 0, maxMs: maxWaitMs } = settings.getWait("wait") ?? {};
   return async (client, program) => {
     const trialOptions = { program, buildEnvironment, waitMs, maxWaitMs, log };
-    using trial = new SettingsTrial({ ...trialOptions, onConfirmed: () => undefined });
+    using trial = new SettingsTrial({
+      ...trialOptions,
+      clock: realClock,
+      trialMs: 0,
+      turns: undefined,
+      onConfirmed: () => undefined,
+      onStatus: () => undefined,
+    });
     const queries = { client, allowsIncomplete: flags.bool("allow-incomplete") };
     let exitCode: Promise<number> | undefined;
     let logged: readonly string[] = [];
@@ -53,8 +63,9 @@ export function prepareKeys(context: SourceContext): Job["run"] {
       if (reading.kind !== "complete") continue;
       // From here on, the exit code is the program's, so advice about a request would mislead.
       client.stopAdvising();
-      if (exitCode === undefined) exitCode = trial.run(reading.variables);
-      else trial.update(reading.variables);
+      const next = { variables: reading.variables, versions: [] };
+      if (exitCode === undefined) exitCode = trial.run(next);
+      else trial.update(next);
       if (settings.get("once")) break;
     }
     return (await exitCode) ?? program.stopExitCode;

@@ -1,6 +1,13 @@
 // Runs a program with the variables of the layers that `-from` names.
 import { type Environment, isTransient, StatusError } from "../../api/client/index.ts";
-import { mirrorLayers, parseLayers } from "../../api/mirror/index.ts";
+import {
+  ConsumerReporter,
+  type ConsumerStatus,
+  mirrorLayers,
+  parseLayers,
+  toReadProblem,
+} from "../../api/mirror/index.ts";
+import { realClock } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type { AdvisingClient } from "../advising-client.ts";
 import type { FlagSet } from "../flags.ts";
@@ -8,7 +15,7 @@ import { readIncompleteOptions } from "../hidden-by-acls.ts";
 import { parseListStyle } from "../keys/tree.ts";
 import type { Job } from "../tool-config/session.ts";
 import { DeferredSaves } from "./deferred-saves.ts";
-import { SettingsTrial } from "./settings-trial.ts";
+import { type ProgramSettings, SettingsTrial } from "./settings-trial.ts";
 import type { SourceContext } from "./source-context.ts";
 import { buildVariables, type NamingOptions } from "./variables.ts";
 
@@ -16,7 +23,7 @@ const DEFAULT_WAIT_MS = 1_000;
 
 /** Throws `BadRequestError` if the options are invalid. */
 export function prepareLayers(context: SourceContext): Job["run"] {
-  const { flags, settings, inherited, buildEnvironment, log } = context;
+  const { flags, settings, inherited, buildEnvironment, rollout, log } = context;
   if (settings.get("upcase") === false || settings.get("sanitize") === false)
     throw new BadRequestError("With -from, names are always sanitized and in upper case");
   if (
@@ -29,13 +36,20 @@ export function prepareLayers(context: SourceContext): Job["run"] {
   const wait = settings.getWait("wait");
   return async (client, program) => {
     await using saves = new DeferredSaves();
+    const isOnce = settings.get("once") === true;
+    let reporter: ConsumerReporter | undefined;
+    let passOnSettings: (() => void) | undefined;
     using trial = new SettingsTrial({
+      ...rollout.createRules(client),
       program,
+      clock: realClock,
       buildEnvironment,
       waitMs: wait?.minMs ?? DEFAULT_WAIT_MS,
       maxWaitMs: wait?.maxMs,
+      turns: isOnce ? undefined : { batch: rollout.batch },
       log,
       onConfirmed: (variables) => saves.release(variables),
+      onStatus: () => reporter?.update(),
     });
     try {
       await using mirror = await mirrorLayers(
@@ -46,15 +60,29 @@ export function prepareLayers(context: SourceContext): Job["run"] {
           ...readIncompleteOptions(flags),
           cacheFile: flags.string("cache-file"),
           signal: program.stopped,
-          onChange: (variables) => trial.update(variables),
+          onStatus: () => passOnSettings?.(),
           deferSave: (variables, save) => saves.hold(variables, save),
           ...createErrorLog(client, log),
         },
       );
-      if (settings.get("once")) await mirror[Symbol.asyncDispose]();
+      const getSettings = (): ProgramSettings => ({
+        variables: mirror.value,
+        versions: mirror.versions.valid,
+      });
+      const getStatus = (): ConsumerStatus => {
+        const status = trial.getStatus(mirror.versions.seen);
+        return { ...status, Problem: toReadProblem(mirror.error) ?? status.Problem };
+      };
+      if (isOnce) await mirror[Symbol.asyncDispose]();
+      else {
+        const onTurn = (request: number): void => trial.takeTurn(request);
+        reporter = new ConsumerReporter(client, { ...rollout, kind: "env", getStatus, onTurn });
+        passOnSettings = () => trial.update(getSettings());
+      }
+      await using _reporter = reporter;
       // From here on, the exit code is the program's, so advice about a request would mislead.
       client.stopAdvising();
-      return await trial.run(mirror.value);
+      return await trial.run(getSettings(), isOnce ? undefined : mirror.saved);
     } catch (error) {
       if (program.stopped.aborted) return program.stopExitCode;
       if (!(error instanceof StatusError)) throw error;

@@ -2,6 +2,7 @@ import type { Environment } from "../../api/client/index.ts";
 import type { FlagSet } from "../flags.ts";
 import type { EnvironmentRules } from "../tool-config/program-environment.ts";
 import type { Settings } from "../tool-config/settings.ts";
+import type { RolloutOptions } from "./readiness.ts";
 import type { Variables } from "./variables.ts";
 
 export interface EnvInvocation {
@@ -15,6 +16,7 @@ export interface EnvInvocation {
 /** What both sources of variables need to run the program. */
 export interface SourceContext extends EnvInvocation {
   readonly rules: EnvironmentRules;
+  readonly rollout: RolloutOptions;
   /** The part of `env` that the program gets. */
   readonly inherited: Environment;
   /** Returns the program's complete environment. */

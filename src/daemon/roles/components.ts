@@ -1,3 +1,4 @@
+import { ConsumerRegistry } from "../../agent/consumers/index.ts";
 import { CoordinateReporter, type LocalAgent, RemoteExec } from "../../agent/discovery/index.ts";
 import type { WatchManager } from "../../agent/watch/index.ts";
 import { type HttpServer, startHttpServer, startTaskEndpoint } from "../../api/consul/index.ts";
@@ -49,6 +50,7 @@ import { startWatches } from "./watches.ts";
  * An agent's local components: its services and checks and, if configured, HTTP, DNS and watches.
  */
 export interface AgentComponents {
+  readonly consumers: ConsumerRegistry;
   readonly local: LocalAgent;
   readonly http: HttpServer | undefined;
   readonly access: HostAccessAuthorizer | undefined;
@@ -137,7 +139,16 @@ export async function startAgentComponents(
   const openTaskEndpoint = relay === undefined ? openEndpoint : undefined;
   const reportReload = (hasFailed: boolean): void =>
     pools && setTag(pools.lan, RELOAD_FAILURE_TAG, hasFailed ? "1" : undefined);
+  const consumers = scope.use(
+    new ConsumerRegistry({
+      nodeName: config.nodeName,
+      backend: backends.own,
+      platform,
+      logger: platform.log.logger.named("agent"),
+    }),
+  );
   const components = {
+    consumers,
     reportReload,
     reloadTokens: acls.reloadTokens,
     local,
@@ -157,6 +168,7 @@ export async function startAgentComponents(
       access,
       callers: agent.callers,
       cache,
+      consumers: relay === undefined ? consumers : undefined,
       listenAddresses: config.http.listen,
       secure,
       replaceRoutes: relay && ((context) => relay.start(context, () => tokens.forRequests)),

@@ -176,6 +176,8 @@ export interface ClusterProblem {
   readonly Namespace?: string;
   /** The volume, for `backup-missed` and `disk-low`. */
   readonly Volume?: string;
+  /** The name of the program, for `consumer-behind`. */
+  readonly Consumer?: string;
   /** The receiver of notifications, for `receiver-failing`. */
   readonly Receiver?: string;
   /** The token's accessor ID, for `token-expiring` and `token-expired`. */

@@ -234,6 +234,11 @@ const PROBLEMS = {
     meaning: "A health check [keeps changing](#flapping-checks) its status",
     cause: "check-failing",
   },
+  "consumer-behind": {
+    title: "Program does not follow the store",
+    area: "cluster",
+    meaning: "A [consumer](rollouts.md) has rejected its settings, or cannot apply or read them",
+  },
   maintenance: {
     title: "Planned maintenance",
     area: "cluster",

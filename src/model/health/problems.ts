@@ -18,6 +18,7 @@ export function getProblemId(problem: ClusterProblem): string {
   const cause = getCause(Code);
   if (Receiver !== undefined) return `receiver/${Receiver}/${cause}`;
   if (problem.Token !== undefined) return `token/${problem.Token}/${cause}`;
+  if (problem.Consumer !== undefined) return `consumer/${problem.Consumer}/${cause}`;
   if (Volume !== undefined) return `volume/${Volume}/${cause}`;
   if (Resource !== undefined) return `${Resource.replace(" ", "/")}/${cause}`;
   if (Service !== "") return `service/${Service}/${cause}`;

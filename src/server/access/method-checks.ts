@@ -4,12 +4,14 @@ import {
   type ConfigEntryInput,
   type KeySelection,
   type MethodName,
+  mayReadSubject,
   type PreparedQuery,
   REMOTE_EXEC_EVENT,
   type Session,
   TASK_LOG_REQUEST_EVENT,
   USER_EVENT_PREFIX,
 } from "../../model/index.ts";
+import { filterConsumers } from "../consumers/listing.ts";
 import { WORKLOAD_ACL_CHECKS } from "../workloads/access/method-checks.ts";
 import { checkWorkloadListAccess } from "../workloads/access/volumes.ts";
 import {
@@ -278,6 +280,22 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     authorize: (caller, { prefix: key }) => authorizeHistoryChange(caller, { key, recurse: true }),
   },
   "History.Purge": { authorize: authorizeHistoryChange },
+  "Consumers.Report": {
+    authorize: (requester, { node }) => requirePermission(mayWriteNode(requester, node)),
+  },
+  "Consumers.List": {
+    authorize: ({ authorizer }, { subject }) =>
+      requirePermission(mayReadSubject(authorizer, subject)),
+    filter: ({ authorizer }, list, { subject }) => filterConsumers(authorizer, list, subject),
+  },
+  "Consumers.Retry": {
+    authorize: ({ authorizer }, { subject: { Kind, Name } }) =>
+      requirePermission(
+        Kind === "prefix"
+          ? authorizer.allowsWriteUnder(Name)
+          : authorizer.allows(Kind, Name, "write"),
+      ),
+  },
   "Notify.List": operatorRead,
   "Notify.SetReceiver": operatorWrite,
   "Notify.DeleteReceiver": operatorWrite,

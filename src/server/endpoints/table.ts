@@ -200,6 +200,9 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
   "History.Retain": ({ context, trimmer }, request, origin) =>
     setRule(context, origin, request).finally(() => trimmer.wake()),
   "History.Purge": ({ context }, request, origin) => purge(context, origin, request),
+  "Consumers.Report": ({ context }, request) => context.consumers.tracker.report(request),
+  "Consumers.List": ({ context }, { subject }) => context.consumers.tracker.list(subject),
+  "Consumers.Retry": ({ context }, { subject }) => context.consumers.tracker.retry(subject),
   "Notify.List": async ({ notifier }) => (await notifier.load()).list(),
   "Notify.SetReceiver": async ({ notifier }, request, origin) =>
     (await notifier.load()).setReceiver(origin, request),

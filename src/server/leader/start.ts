@@ -96,6 +96,7 @@ export function startLeaderTasks(
       { name: "history", start: (term) => trimmer.start(term) },
       { name: "addresses", start: (term) => addresses.start(term) },
       { name: "coordinates", start: (term) => coordinates.start(term) },
+      { name: "consumers", start: (term) => context.consumers.start(context, term) },
       { name: "usage", start: (term) => term.defer(() => context.usage.clear()) },
       {
         name: "members",

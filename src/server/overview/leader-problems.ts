@@ -32,6 +32,7 @@ export async function listLeaderProblems(
     ...context.replication.peerStats.flatMap((stats) => listReportedProblems(context, stats)),
     ...listFindingProblems(context, context.replication.peerStats),
     ...listBackupProblems(context),
+    ...context.consumers.listProblems(),
     ...((await orchestrator?.listNodeProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),
     ...((await orchestrator?.listRequestProblems()) ?? []).slice(0, MAX_OVERVIEW_ITEMS),
   ];

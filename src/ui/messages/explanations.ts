@@ -331,6 +331,34 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "С {time} её статус менялся столько раз: {n}",
     zh: "自 {time} 以来其状态已变化 {n} 次",
   },
+  "consumer-rejected": {
+    ru: "{name} на {names} не работает с новыми настройками, поэтому их развёртывание остановлено",
+    zh: "{name} 在 {names} 上使用新设置时失败，因此发布已停止",
+  },
+  "consumer-invalid": {
+    ru: "{name} на {names} не может использовать сохранённые данные и оставляет прежнюю версию",
+    zh: "{name} 在 {names} 上无法使用已存储的数据，仍保留之前的版本",
+  },
+  "consumer-check": {
+    ru: "Проверка {name} на {names} не прошла, поэтому остаются прежние файлы",
+    zh: "{name} 在 {names} 上的检查失败，因此仍保留之前的文件",
+  },
+  "consumer-reload": {
+    ru: "Команда, применяющая изменение к {name}, завершилась ошибкой на {names}",
+    zh: "将变更应用到 {name} 的命令在 {names} 上失败",
+  },
+  "consumer-denied": {
+    ru: "Токену {name} на {names} отказано в доступе, либо он удалён или истёк",
+    zh: "{name} 在 {names} 上的令牌被拒绝、已删除或已过期",
+  },
+  "consumer-no-contact": {
+    ru: "{name} на {names} пропустил изменение и больше не отчитывается",
+    zh: "{names} 上的 {name} 错过了一次变更，且不再报告",
+  },
+  "fix-consumer": {
+    ru: "Выведите список экземпляров, их ключей и ошибок: {command}",
+    zh: "列出各实例及其键和错误：{command}",
+  },
   "check-last-failure": { ru: "последний сбой: {text}", zh: "最近一次失败：{text}" },
   "fix-flapping": {
     ru: "Если краткие сбои безвредны, увеличьте timeout или failures_before_critical проверки. Чтобы не пускать трафик на нестабильный экземпляр, увеличьте success_before_passing",

@@ -58,6 +58,11 @@ export const PROBLEM_MESSAGES = {
     ru: "Проверка нестабильна",
     zh: "健康检查反复波动",
   },
+  "consumer-behind": {
+    en: "Program does not follow the store",
+    ru: "Программа отстаёт от хранилища",
+    zh: "程序未跟随存储",
+  },
   "maintenance-orphaned": {
     en: "Maintenance of a missing node",
     ru: "Обслуживание исчезнувшего узла",

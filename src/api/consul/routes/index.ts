@@ -18,6 +18,7 @@ import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
 import { backupRoutes } from "./kvorum/backups.ts";
 import { changeRoutes } from "./kvorum/changes.ts";
+import { consumerRoutes } from "./kvorum/consumers.ts";
 import { journalRoutes } from "./kvorum/journal.ts";
 import { keyHistoryRoutes } from "./kvorum/key-history.ts";
 import { uiListRoutes } from "./kvorum/lists.ts";
@@ -52,6 +53,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...uiListRoutes,
   ...overviewRoutes,
   ...notificationRoutes,
+  ...consumerRoutes,
   ...keyHistoryRoutes,
   ...queryRoutes.map(serveApplications),
   ...statusRoutes.map(serveApplications),

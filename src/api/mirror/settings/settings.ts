@@ -1,3 +1,4 @@
+import { basename } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { dropSpelling } from "../../../lib/util/encoding/spelled-json.ts";
@@ -5,6 +6,13 @@ import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { LIST_STYLES, type ListStyle, toFolderPrefix } from "../../../lib/util/nest-keys.ts";
 import { type Client, type KvPair, rejectUnknownFields } from "../../client/index.ts";
 import { runCallback } from "../callbacks.ts";
+import {
+  ConsumerReporter,
+  type ConsumerStatus,
+  type InputVersion,
+  listConsumerInputs,
+  toReadProblem,
+} from "../consumer-reporter.ts";
 import { KeySnapshot, trimLeadingSlashes } from "../key-snapshot.ts";
 import { type KeyView, watchKeys } from "../key-view.ts";
 import { type MirrorOptions, openMirrorCache } from "../mirror.ts";
@@ -41,13 +49,17 @@ export interface SettingsOptions<T>
   readonly allowIncomplete?: boolean | undefined;
   /** Saves the last valid settings, for a start while the stored ones are unreadable or invalid. */
   readonly cacheFile?: string | undefined;
+  /** The program's name in `kvorum kv watchers`. Defaults to the name of its main file. */
+  readonly name?: string | undefined;
   /** Receives the settings after each valid change. */
   readonly onChange?: (value: T) => void;
   /** Receives each error. Without it, invalid settings and refusals are process warnings. */
   readonly onError?: (error: KvorumError) => void;
 }
 
-interface LayerOptions<T> extends Omit<SettingsOptions<T>, "document" | "lists"> {
+interface LayerOptions<T> extends Omit<SettingsOptions<T>, "document" | "lists" | "name"> {
+  /** Runs whenever the value, the versions or the error may have changed. */
+  readonly onStatus?: () => void;
   /** Tells the user how to set `allowIncomplete`. */
   readonly incompleteRemedy?: string;
   /** Runs when the settings are current and valid again after an error. */
@@ -64,11 +76,22 @@ export interface SettingsMirror<T> extends AsyncDisposable {
   readonly error: KvorumError | undefined;
 }
 
+/** Adds what a consumer needs for its reports. */
+interface LayersMirror<T> extends SettingsMirror<T> {
+  /** The versions of `value`, and the newest ones, which may be invalid. */
+  readonly versions: {
+    readonly valid: readonly InputVersion[];
+    readonly seen: readonly InputVersion[];
+  };
+  /** The valid settings that `cacheFile` had at the start. */
+  readonly saved: T | undefined;
+}
+
 /** Turns merged settings into a program's. Throws `KvorumError` if they are invalid. */
 type SettingsDecoder<T> = (settings: MergedSettings) => T | Promise<T>;
 
 const OPTIONS = [
-  ...["document", "lists", "allowIncomplete", "cacheFile", "onChange", "onError"],
+  ...["document", "lists", "allowIncomplete", "name", "cacheFile", "onChange", "onError"],
   ...["datacenter", "stale", "stream", "signal"],
 ];
 
@@ -93,7 +116,44 @@ export async function mirrorSettings<T>(
     throw new BadRequestError(
       'lists applies only to a folder, so it needs "document: false" or a layer that ends in a slash',
     );
-  return mirrorLayers(client, layers, (merged) => applySchema(schema, layers, merged), options);
+  let reporter: ConsumerReporter | undefined;
+  const mirror = await mirrorLayers(
+    client,
+    layers,
+    (merged) => applySchema(schema, layers, merged),
+    {
+      ...options,
+      onStatus: () => reporter?.update(),
+    },
+  );
+  reporter = new ConsumerReporter(client, {
+    kind: "library",
+    name: options.name ?? basename(process.argv[1] ?? process.title),
+    datacenter: options.datacenter,
+    getStatus: () => describeMirror(mirror),
+  });
+  return {
+    get value() {
+      return mirror.value;
+    },
+    get error() {
+      return mirror.error;
+    },
+    async [Symbol.asyncDispose]() {
+      await using _reporter = reporter;
+      await mirror[Symbol.asyncDispose]();
+    },
+  };
+}
+
+function describeMirror({ versions, error }: LayersMirror<unknown>): ConsumerStatus {
+  const problem = toReadProblem(error);
+  // The message of a program's own schema may quote a value.
+  const isInvalid = problem?.Cause === "invalid";
+  return {
+    Inputs: listConsumerInputs(versions.valid, versions.seen),
+    Problem: isInvalid ? { ...problem, Message: "The settings are invalid. See its log" } : problem,
+  };
 }
 
 /** Starts to follow layers. Rejects if it finds no settings that `decode` accepts. */
@@ -102,7 +162,7 @@ export async function mirrorLayers<T>(
   layers: readonly Layer[],
   decode: SettingsDecoder<T>,
   options: LayerOptions<T>,
-): Promise<SettingsMirror<T>> {
+): Promise<LayersMirror<T>> {
   const settings = new ValidatedMirror(layers, decode, options);
   try {
     await settings.connect(client);
@@ -146,7 +206,9 @@ async function applySchema<T>(
   throw createSettingsError(reasons.join("; "), result.cause);
 }
 
-class ValidatedMirror<T> implements SettingsMirror<T> {
+class ValidatedMirror<T> implements LayersMirror<T> {
+  versions: LayersMirror<T>["versions"] = { valid: [], seen: [] };
+  saved: T | undefined;
   readonly #layers: readonly Layer[];
   /** Identifies the layers in warnings and in the cache file. */
   readonly #subject: string;
@@ -185,6 +247,7 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
     const cache = openMirrorCache(client, this.#subject, options);
     const saved = await cache?.load();
     if (saved !== undefined) await this.#accept(new KeySnapshot(saved.entries));
+    this.saved = this.#valid?.value;
     this.#cache = cache;
     this.#view = await watchKeys(client, selectLayerKeys(this.#layers), {
       ...options,
@@ -192,6 +255,7 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
       incompleteRemedy: allowIncomplete ? undefined : incompleteRemedy,
       getKnownKeys: () => [...(this.#valid?.stored.keys() ?? [])],
       onChange: () => void this.#refresh(),
+      onVersions: () => void this.#refresh(),
       onError: (error) => this.#report(error),
     });
     if (this.#view.error === undefined) {
@@ -215,13 +279,18 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
   #report(error: KvorumError): void {
     this.#hasFailed ||= this.#reporter !== undefined;
     this.#reporter?.(error);
+    if (this.#reporter !== undefined) this.#options.onStatus?.();
   }
 
   async #readView(): Promise<void> {
-    const snapshot = this.#view?.snapshot;
-    if (snapshot === undefined) return;
+    const { snapshot, versions: seen = [] } = this.#view ?? {};
+    if (snapshot === undefined) {
+      this.versions = { valid: [], seen };
+      return;
+    }
     const before = { valid: this.#valid, message: this.#invalid?.message };
     await this.#accept(snapshot);
+    this.versions = { valid: this.#invalid ? this.versions.valid : seen, seen };
     if (this.#reporter === undefined) return;
     // A reporter warns only once, and the next error is a new one.
     this.#reporter = createErrorReporter(this.#subject, this.#options.onError);
@@ -231,6 +300,7 @@ class ValidatedMirror<T> implements SettingsMirror<T> {
     }
     if (this.#valid !== before.valid) runCallback(this.#options.onChange, this.value);
     if (this.#invalid && this.#invalid.message !== before.message) this.#report(this.#invalid);
+    this.#options.onStatus?.();
   }
 
   /** Makes a snapshot the current settings and saves it, or records why it is invalid. */

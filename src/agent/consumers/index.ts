@@ -1,0 +1,1 @@
+export { ConsumerRegistry } from "./registry.ts";

@@ -1,0 +1,81 @@
+import { type ConsumerReport, isVersionCurrent } from "../../model/index.ts";
+import { REJECTION_MEMORY_MS } from "./limits.ts";
+import { chooseTurns, hasProved, type Participant } from "./turns.ts";
+import type { VersionReader } from "./versions.ts";
+
+/** A consumer in the leader's memory. */
+export interface TrackedConsumer {
+  readonly id: string;
+  readonly node: string;
+  /** The process of the agent that has last reported it. */
+  run: string;
+  report: ConsumerReport;
+  isSilent: boolean;
+  /** The `Request` that it may use for a turn. */
+  granted: number | undefined;
+  /** The `Request` for which an operator has ordered a retry. */
+  forced: number | undefined;
+}
+
+/** Identifies the instances that take turns with each other. */
+export function getGroupKey({ Kind, Name, Inputs }: ConsumerReport): string {
+  return JSON.stringify([Kind, Name, Inputs.map((input) => [input.Kind, input.Name])]);
+}
+
+export function isCurrent({ Inputs }: ConsumerReport, readVersion: VersionReader): boolean {
+  return Inputs.every((input) => isVersionCurrent(input.InUse, readVersion(input)));
+}
+
+export function isGranted({ granted, report }: TrackedConsumer): boolean {
+  return granted !== undefined && granted === report.Rollout?.Request;
+}
+
+export function isRetryForced({ forced, report }: TrackedConsumer): boolean {
+  return forced !== undefined && forced === report.Rollout?.Request;
+}
+
+/** The instances of one program that restart for the same settings. */
+export class RolloutGroup {
+  readonly members = new Set<TrackedConsumer>();
+  /** The stored versions that an instance has rejected, and the last time that it said so. */
+  #rejection: { readonly versions: string; readonly at: number } | undefined;
+
+  /** Gives out the turns that are due, and returns their consumers. */
+  grantTurns(readVersion: VersionReader, now: number): readonly TrackedConsumer[] {
+    const participants = [...this.members].flatMap((consumer) => {
+      const participant = toParticipant(consumer, readVersion);
+      return participant === undefined ? [] : [{ ...participant, consumer }];
+    });
+    const versions = participants[0]?.consumer.report.Inputs.map(readVersion).join() ?? "";
+    const rejectsStored = ({ consumer, hasRejected }: (typeof participants)[number]): boolean =>
+      hasRejected &&
+      consumer.report.Inputs.every((input) => isVersionCurrent(input.Seen, readVersion(input)));
+    if (participants.some(rejectsStored)) this.#rejection = { versions, at: now };
+    else if (participants.some(hasProved)) this.forgetRejection();
+    const isHeld =
+      this.#rejection?.versions === versions && now - this.#rejection.at < REJECTION_MEMORY_MS;
+    return chooseTurns(participants, isHeld).map(({ consumer, rollout }) => {
+      consumer.granted = rollout.Request;
+      return consumer;
+    });
+  }
+
+  forgetRejection(): void {
+    this.#rejection = undefined;
+  }
+}
+
+function toParticipant(
+  consumer: TrackedConsumer,
+  readVersion: VersionReader,
+): Participant | undefined {
+  const { report, isSilent } = consumer;
+  if (isSilent || report.Rollout === undefined) return undefined;
+  return {
+    rollout: report.Rollout,
+    isCurrent: isCurrent(report, readVersion),
+    hasRejected: report.Problem?.Cause === "rejected",
+    isRetryForced: isRetryForced(consumer),
+    isGranted: isGranted(consumer),
+  };
+}

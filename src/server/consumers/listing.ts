@@ -1,0 +1,66 @@
+// Describes consumers to the readers of their inputs.
+import type { Authorizer } from "../../model/acl/index.ts";
+import {
+  type ConsumerList,
+  type ConsumerState,
+  type ConsumerSubject,
+  doSubjectsOverlap,
+  type ListedConsumer,
+  mayReadSubject,
+} from "../../model/index.ts";
+import { isCurrent, isGranted, isRetryForced, type TrackedConsumer } from "./group.ts";
+import type { VersionReader } from "./versions.ts";
+
+export function getConsumerState(
+  consumer: TrackedConsumer,
+  readVersion: VersionReader,
+): ConsumerState {
+  const { report, isSilent } = consumer;
+  const { Rollout, Problem } = report;
+  if (isSilent) return "no-contact";
+  if (isGranted(consumer)) return "starting";
+  if (isRetryForced(consumer)) return "waiting";
+  const isRetrying = Problem?.Cause === "rejected" && Rollout?.HasTurn === true;
+  if (Problem !== undefined && !isRetrying) return "failed";
+  if (Rollout?.WantsTurn) return "waiting";
+  if (Rollout?.Phase === "trial") return "trial";
+  if (Rollout !== undefined && Rollout.Phase !== "proved") return "starting";
+  return isCurrent(report, readVersion) ? "current" : "behind";
+}
+
+export function describeConsumer(
+  consumer: TrackedConsumer,
+  readVersion: VersionReader,
+): ListedConsumer {
+  const { Kind, Name, Instance, Inputs, Problem } = consumer.report;
+  return {
+    Kind,
+    Name,
+    Node: consumer.node,
+    Instance,
+    State: getConsumerState(consumer, readVersion),
+    Inputs: Inputs.map((input) => ({ ...input, Stored: readVersion(input) })),
+    ...(Problem && { Problem }),
+  };
+}
+
+/** Keeps the inputs that a token may read. A message can name any input, so it needs all of them. */
+export function filterConsumers(
+  authorizer: Authorizer,
+  list: ConsumerList,
+  subject: ConsumerSubject,
+): ConsumerList {
+  const Consumers = list.Consumers.flatMap((consumer) => {
+    const Inputs = consumer.Inputs.filter((input) => mayReadSubject(authorizer, input));
+    if (!Inputs.some((input) => doSubjectsOverlap(input, subject))) return [];
+    const readsAll = consumer.Inputs.every(({ Kind, Name }) =>
+      Kind === "prefix"
+        ? authorizer.allowsAllUnder("key", Name, "read")
+        : authorizer.allows(Kind, Name, "read"),
+    );
+    const { Problem } = consumer;
+    const shown = Problem && { Problem: readsAll ? Problem : { ...Problem, Message: "" } };
+    return [{ ...consumer, Inputs, ...shown }];
+  });
+  return { ...list, Consumers };
+}

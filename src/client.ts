@@ -45,6 +45,7 @@ export type {
   WatchOptions,
   WatchRequest,
 } from "./api/mirror/index.ts";
+export type { ConsumerList, ListedConsumer } from "./lib/util/consumers.ts";
 export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";
 export type { JsonValue } from "./lib/util/json.ts";
 export type { AgentApi } from "./library/apis/agent.ts";

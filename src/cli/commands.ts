@@ -126,9 +126,13 @@ const kv: CommandGroup = {
       "Reverts the last apply or delete under a prefix (Kvorum only)",
       async () => (await import("./history/undo.ts")).kvUndoCommand,
     ),
+    retry: createLeafCommand(
+      "Lets programs try settings again that they have rejected",
+      async () => (await import("./keys/watchers.ts")).kvRetryCommand,
+    ),
     watch: fromWatchChanges("kvWatchCommand", "Prints each change under a prefix (Kvorum only)"),
     watchers: createLeafCommand(
-      "Lists the change streams of an agent",
+      "Lists the programs that use keys, and their versions",
       async () => (await import("./keys/watchers.ts")).kvWatchersCommand,
     ),
   },

@@ -6,6 +6,7 @@ import {
   Client as HttpClient,
   KvClient,
   type KvPair,
+  listConsumers,
   rejectUnknownFields,
 } from "../api/client/index.ts";
 import {
@@ -28,6 +29,7 @@ import {
   watchEntries,
   watchQuery,
 } from "../api/mirror/index.ts";
+import type { ConsumerList } from "../lib/util/consumers.ts";
 import type { JsonValue } from "../lib/util/json.ts";
 import { AgentApi } from "./apis/agent.ts";
 import { CatalogApi, HealthApi } from "./apis/catalog.ts";
@@ -264,6 +266,18 @@ export class Client extends HttpClient {
     options: SettingsOptions<T> = {},
   ): Promise<SettingsMirror<T>> {
     return mirrorSettings(this, source, schema, options);
+  }
+
+  /**
+   * Lists the cluster's programs that use a key under a prefix, with the versions that they run.
+   *
+   * Example: `const { Consumers } = await client.listWatchers("shop/");`
+   */
+  listWatchers(
+    prefix: string,
+    options: { readonly signal?: AbortSignal } = {},
+  ): Promise<ConsumerList> {
+    return listConsumers(this, { Kind: "prefix", Name: prefix }, { signal: options.signal });
   }
 
   /** Yields the entries of a prefix, then each change in order. Resumes after an outage. */

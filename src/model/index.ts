@@ -10,25 +10,12 @@ export * from "./config-entries.ts";
 export * from "./consul-json/index.ts";
 export {
   type AgentConsumer,
-  CONSUMER_HEARTBEAT_MS,
   CONSUMER_POLL_MS,
-  type ConsumerInput,
-  type ConsumerList,
-  type ConsumerProblem,
-  type ConsumerReport,
-  type ConsumerState,
-  type ConsumerSubject,
   type ConsumerTurn,
   consumerReportSchema,
-  doSubjectsOverlap,
-  isVersionCurrent,
-  type ListedConsumer,
   LOST_CONSUMER_RETENTION_MS,
-  MAX_CONSUMER_INPUTS,
-  MAX_CONSUMER_TEXT_LENGTH,
   MAX_CONSUMERS_PER_AGENT,
   mayReadSubject,
-  type RolloutState,
 } from "./consumers.ts";
 export type * from "./coordinate.ts";
 export type * from "./discovery.ts";

@@ -1,10 +1,9 @@
 import { type Logger, type Platform, RecurringTask } from "../../lib/platform/index.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
+import { CONSUMER_HEARTBEAT_MS, type ConsumerReport } from "../../lib/util/consumers.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { BadRequestError, CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import {
-  CONSUMER_HEARTBEAT_MS,
-  type ConsumerReport,
   type ConsumerTurn,
   LOST_CONSUMER_RETENTION_MS,
   MAX_CONSUMERS_PER_AGENT,

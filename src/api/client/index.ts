@@ -19,6 +19,7 @@ export {
   type Query,
   type TlsClientOptions,
 } from "./client.ts";
+export { listConsumers, retryConsumers } from "./consumers.ts";
 export {
   createDenialError,
   createHiddenPartError,

@@ -4,6 +4,7 @@ import type {
   Profiler,
   UnixSocketPermissions,
 } from "../../lib/platform/index.ts";
+import type { ConsumerReport } from "../../lib/util/consumers.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type {
@@ -14,7 +15,6 @@ import type {
   CheckDefinition,
   CheckTiming,
   CheckTransition,
-  ConsumerReport,
   FireEventRequest,
   KubernetesEndpoint,
   LocalCheck,

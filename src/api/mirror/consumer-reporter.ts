@@ -1,9 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { combineSignals } from "../../lib/util/async/abort.ts";
-import { JsonSyntaxError } from "../../lib/util/encoding/json-parse.ts";
-import { ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
-import { asJsonObject } from "../../lib/util/json.ts";
 import {
   CONSUMER_HEARTBEAT_MS,
   type ConsumerInput,
@@ -12,7 +9,10 @@ import {
   type ConsumerSubject,
   MAX_CONSUMER_INPUTS,
   MAX_CONSUMER_TEXT_LENGTH,
-} from "../../model/index.ts";
+} from "../../lib/util/consumers.ts";
+import { JsonSyntaxError } from "../../lib/util/encoding/json-parse.ts";
+import { ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
+import { asJsonObject } from "../../lib/util/json.ts";
 import { type Client, isRefusal, isTransient, sleepUnlessAborted } from "../client/index.ts";
 import { RETRY_DELAY_MS } from "./retry.ts";
 

@@ -1,4 +1,4 @@
-import { type ConsumerSubject, MAX_CONSUMER_INPUTS } from "../../model/index.ts";
+import { type ConsumerSubject, MAX_CONSUMER_INPUTS } from "../../lib/util/consumers.ts";
 import type { InputVersion } from "./consumer-reporter.ts";
 import { type KeySelection, type KeySnapshot, trimLeadingSlashes } from "./key-snapshot.ts";
 

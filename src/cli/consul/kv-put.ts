@@ -21,6 +21,7 @@ import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
 import { fileExists, readBytesArgument } from "../input.ts";
+import { prepareRolloutWait, WAIT_FLAGS } from "../rollout-wait.ts";
 
 /** The read only serves a warning, so it must not delay the command for long. */
 const HISTORY_TIMEOUT_MS = 2_000;
@@ -59,6 +60,7 @@ export const kvPutCommand: Command = {
     NAMESPACE_FLAG,
     { name: "release", kind: "bool", help: "Releases the lock that -session holds on the key." },
     { name: "session", kind: "string", help: "Session ID for -acquire and -release." },
+    ...WAIT_FLAGS,
   ],
   async run(flags, terminal) {
     const [key = "", data = ""] = flags.rest;
@@ -89,6 +91,8 @@ export const kvPutCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Error! Failed writing data" },
       async (client) => {
+        const subject = { Kind: "key", Name: key.replace(/^\//, "") } as const;
+        const wait = await prepareRolloutWait(client, { flags, terminal }, subject);
         const written = await new KvClient(client).putIndexed(key, value, buildPutQuery(flags), {
           ...getIdempotencyOptions(flags),
           ...getMessageOptions(flags),
@@ -101,7 +105,7 @@ export const kvPutCommand: Command = {
           );
         if (written.value && flags.bool("detailed"))
           terminal.print(`ModifyIndex      ${written.index === "0" ? "-" : written.index}`);
-        return code;
+        return code || (await wait([subject]));
       },
     );
   },

@@ -3,6 +3,7 @@ import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { asJsonObject, isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import { listCatalogMaintenance, setNodeMaintenance } from "../catalog/maintenance.ts";
+import { findAffectedServices, waitForCatalog } from "../catalog/maintenance-wait.ts";
 import type { Command, Terminal } from "../command.ts";
 import {
   type CommandContext,
@@ -14,6 +15,7 @@ import {
 import { escapeToSingleLine } from "../escape.ts";
 import type { FlagSet } from "../flags.ts";
 import { JSON_FORMAT_FLAG } from "../json-format.ts";
+import { prepareRolloutWait, WAIT_FLAGS } from "../rollout-wait.ts";
 
 const NODE_MAINTENANCE = "_node_maintenance";
 const SERVICE_MAINTENANCE = "_service_maintenance:";
@@ -41,6 +43,7 @@ export const maintCommand: Command = {
       kind: "string",
       help: "ID of a service to apply maintenance mode to, instead of the whole node.",
     },
+    ...WAIT_FLAGS,
   ],
   async run(flags, terminal) {
     const enable = flags.bool("enable");
@@ -55,16 +58,28 @@ export const maintCommand: Command = {
       return failCommand(terminal, "Service requires either -enable or -disable");
     if (flags.bool("all") && (enable || disable || flags.has("node")))
       return failCommand(terminal, "-all only lists. Omit it to use -enable, -disable or -node");
+    if (!enable && !disable && flags.bool("wait"))
+      return failCommand(terminal, "-wait requires either -enable or -disable");
     const context = { flags, terminal };
     return withApiClient({ ...context, errorPrefix: "Error querying Consul agent" }, (client) => {
-      if (flags.has("node") && (enable || disable)) return setNodeMaintenance(client, context);
-      if (flags.has("node") || flags.bool("all")) return listCatalogMaintenance(client, context);
-      return enable || disable
-        ? setMaintenance(client, flags, terminal)
+      if (enable || disable) return changeMaintenance(client, context);
+      return flags.has("node") || flags.bool("all")
+        ? listCatalogMaintenance(client, context)
         : listMaintenance(client, context);
     });
   },
 };
+
+async function changeMaintenance(client: Client, context: CommandContext): Promise<number> {
+  const { flags, terminal } = context;
+  const wait = await prepareRolloutWait(client, context);
+  const services = flags.bool("wait") ? await findAffectedServices(client, flags) : undefined;
+  if (flags.has("node")) await setNodeMaintenance(client, context);
+  else await setMaintenance(client, flags, terminal);
+  if (services === undefined) return 0;
+  await waitForCatalog(client, services.node, flags);
+  return await wait(services.names.map((Name) => ({ Kind: "service", Name })));
+}
 
 async function setMaintenance(client: Client, flags: FlagSet, terminal: Terminal): Promise<number> {
   const enable = flags.bool("enable");

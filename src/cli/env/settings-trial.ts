@@ -6,7 +6,7 @@ import {
 } from "../../api/mirror/index.ts";
 import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
-import type { RolloutState } from "../../model/index.ts";
+import type { RolloutState } from "../../lib/util/consumers.ts";
 import type { ProgramExit, SupervisedProgram } from "../program/supervised-program.ts";
 import { ProgramTrial, type TrialRules } from "./program-trial.ts";
 import { listChangedNames, type Variables } from "./variables.ts";

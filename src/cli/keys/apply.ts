@@ -16,6 +16,7 @@ import { createHiddenKeysError, findHiddenKeys } from "../hidden-by-acls.ts";
 import { formatKeyCount } from "../history/common.ts";
 import { fileExists, isDirectory, readFolder, readStdinText, readTextFile } from "../input.ts";
 import { isReadOnlyRun } from "../plan.ts";
+import { prepareRolloutWait, WAIT_FLAGS } from "../rollout-wait.ts";
 import { INCOMPLETE_MARK_TITLE, removeIncompleteMarks } from "./incomplete-mark.ts";
 import { parseSettingsDocument } from "./parse-document.ts";
 import { parseKeyTree, type TreeOptions } from "./parse-tree.ts";
@@ -72,6 +73,7 @@ export const kvApplyCommand: Command = {
       help: "With -document, only prints the JSON that would be stored. Needs no agent.",
     },
     { name: "prune", kind: "bool", help: "Also deletes the keys that SOURCE does not have." },
+    ...WAIT_FLAGS,
     { name: "yes", kind: "bool", help: "Applies without asking." },
   ],
   run: runWithClient("Error", async (client, flags, terminal) => {
@@ -121,7 +123,11 @@ export const kvApplyCommand: Command = {
       terminal.error(
         `Warning: the source lacks ${formatKeyCount(keptCount)} under ${escapeToSingleLine(prefix) || "/"}. To delete such keys, add -prune`,
       );
-    return runPlan(plan, { flags, terminal, command: "apply", history });
+    const subject = { Kind: isDocument ? "key" : "prefix", Name: prefix } as const;
+    const wait = await prepareRolloutWait(client, { flags, terminal }, subject);
+    const code = await runPlan(plan, { flags, terminal, command: "apply", history });
+    // A job that is repeated changes nothing, but must still fail while the rollout does.
+    return code !== 0 || isReadOnly ? code : await wait([subject]);
   }),
 };
 

@@ -285,7 +285,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   },
   "Consumers.List": {
     authorize: ({ authorizer }, { subject }) =>
-      requirePermission(mayReadSubject(authorizer, subject)),
+      requirePermission(subject === undefined || mayReadSubject(authorizer, subject)),
     filter: ({ authorizer }, list, { subject }) => filterConsumers(authorizer, list, subject),
   },
   "Consumers.Retry": {

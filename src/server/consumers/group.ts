@@ -1,4 +1,4 @@
-import { type ConsumerReport, isVersionCurrent } from "../../model/index.ts";
+import { type ConsumerReport, isVersionCurrent } from "../../lib/util/consumers.ts";
 import { REJECTION_MEMORY_MS } from "./limits.ts";
 import { chooseTurns, hasProved, type Participant } from "./turns.ts";
 import type { VersionReader } from "./versions.ts";

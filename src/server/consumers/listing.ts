@@ -1,13 +1,14 @@
 // Describes consumers to the readers of their inputs.
-import type { Authorizer } from "../../model/acl/index.ts";
+
 import {
   type ConsumerList,
   type ConsumerState,
   type ConsumerSubject,
   doSubjectsOverlap,
   type ListedConsumer,
-  mayReadSubject,
-} from "../../model/index.ts";
+} from "../../lib/util/consumers.ts";
+import type { Authorizer } from "../../model/acl/index.ts";
+import { mayReadSubject } from "../../model/index.ts";
 import { isCurrent, isGranted, isRetryForced, type TrackedConsumer } from "./group.ts";
 import type { VersionReader } from "./versions.ts";
 
@@ -48,11 +49,12 @@ export function describeConsumer(
 export function filterConsumers(
   authorizer: Authorizer,
   list: ConsumerList,
-  subject: ConsumerSubject,
+  subject: ConsumerSubject | undefined,
 ): ConsumerList {
   const Consumers = list.Consumers.flatMap((consumer) => {
     const Inputs = consumer.Inputs.filter((input) => mayReadSubject(authorizer, input));
-    if (!Inputs.some((input) => doSubjectsOverlap(input, subject))) return [];
+    if (!Inputs.some((input) => subject === undefined || doSubjectsOverlap(input, subject)))
+      return [];
     const readsAll = consumer.Inputs.every(({ Kind, Name }) =>
       Kind === "prefix"
         ? authorizer.allowsAllUnder("key", Name, "read")

@@ -1,12 +1,7 @@
 // Turns the consumers that cannot follow the store into one problem for each program.
 import { groupBy } from "../../lib/util/collections/maps.ts";
-import {
-  type ClusterProblem,
-  explain,
-  isVersionCurrent,
-  type ListedConsumer,
-  toProblemText,
-} from "../../model/index.ts";
+import { isVersionCurrent, type ListedConsumer } from "../../lib/util/consumers.ts";
+import { type ClusterProblem, explain, toProblemText } from "../../model/index.ts";
 import { MAX_OVERVIEW_ITEMS } from "../limits.ts";
 import { listNames } from "../overview/name-lists.ts";
 

@@ -1,13 +1,15 @@
 import { type Clock, waitAtMost } from "../../lib/platform/index.ts";
+import {
+  type ConsumerList,
+  type ConsumerSubject,
+  doSubjectsOverlap,
+  type ListedConsumer,
+} from "../../lib/util/consumers.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type AgentConsumer,
   CONSUMER_POLL_MS,
-  type ConsumerList,
-  type ConsumerSubject,
   type ConsumerTurn,
-  doSubjectsOverlap,
-  type ListedConsumer,
   LOST_CONSUMER_RETENTION_MS,
   type MethodRequest,
 } from "../../model/index.ts";
@@ -81,7 +83,7 @@ export class ConsumerTracker implements Disposable {
   }
 
   /** Lists the consumers of a subject. Agents report mere progress only when they are asked. */
-  async list(subject: ConsumerSubject): Promise<ConsumerList> {
+  async list(subject: ConsumerSubject | undefined): Promise<ConsumerList> {
     const { clock, state } = this.#options;
     const readVersion = createVersionReader(state);
     const lagging = this.#select(subject).filter(

@@ -1,5 +1,5 @@
 // Decides which instances of a program may restart. It performs no I/O, and keeps no state.
-import type { RolloutState } from "../../model/index.ts";
+import type { RolloutState } from "../../lib/util/consumers.ts";
 import { MAX_BATCH_SHARE } from "./limits.ts";
 
 /** An instance that is in contact. */

@@ -1,5 +1,5 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
-import type { ConsumerSubject } from "../../model/index.ts";
+import type { ConsumerSubject } from "../../lib/util/consumers.ts";
 import { PageScan, type StateStore } from "../state/index.ts";
 
 export type VersionReader = (subject: ConsumerSubject) => number;

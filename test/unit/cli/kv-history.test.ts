@@ -96,26 +96,6 @@ describe("history and undo [slow]", () => {
     );
   });
 
-  it("lists the watchers of the prefixes that the token may read, with their index", async (t) => {
-    const rules = 'agent_prefix "" { policy = "read" } key_prefix "w/" { policy = "read" }';
-    const [, secret] = await createToken("viewer", rules);
-    const stream = await client.open("GET", "/v1/changes/kv/w/");
-    const other = await client.open("GET", "/v1/changes/kv/private/");
-    for (const each of [stream, other]) t.after(() => void each.destroy());
-    const index = await put("w/a", "");
-    await until("the change is sent", async () => {
-      const [, sent] = /^w\/ +127\S+ +(\d+) +current/m.exec(await print("kv watchers /w/a")) ?? [];
-      return Number(sent) >= index;
-    });
-    assert.match(await print("kv watchers"), /private/);
-    assert.doesNotMatch(
-      (await print("kv watchers", secret)) + (await print("kv watchers w")),
-      /private/,
-    );
-    stream.destroy();
-    await until("it is closed", async () => !(await print("kv watchers")).includes("w/"));
-  });
-
   it("shows the changed paths of a document, also in the oldest row", async () => {
     await put("docs/a", '{"db": {"host": "old", "port": 1}, "tags": ["x"]}');
     for (const value of ["1", "2"]) await put("docs/plain", value);

@@ -62,11 +62,9 @@ export async function openChangeStream(
     feeds: getFeeds(backend),
     head,
   };
-  const address = call.source.remoteAddress ?? "";
-  const client = { subject, address, userAgent: call.header("user-agent") };
   const body: EventStreamBody = {
     sharesChunks: true,
-    listen: (sink) => new ChangeWatcher(feed, sink, after, client),
+    listen: (sink) => new ChangeWatcher(feed, sink, after),
   };
   return bytesResponse(CONTENT_TYPE, body, HEADERS);
 }

@@ -1,26 +1,12 @@
 import type { Counter, Gauge, Metrics } from "../../../lib/platform/index.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
-import type { ChangeSubject } from "../../../model/index.ts";
 
-export interface StreamClient {
-  readonly subject: ChangeSubject;
-  /** Empty for a Unix socket. */
-  readonly address: string;
-  readonly userAgent: string;
-}
-
-interface OpenStream {
-  readonly client: StreamClient;
-  /** The index up to which the client was sent every change, and whether more is waiting. */
-  readonly progress: { readonly index: number; readonly isBehind: boolean };
-}
-
-/** An agent's open change streams, and their metrics. */
+/** The metrics of an agent's change streams. */
 export class StreamRegistry {
   readonly resets: Counter;
   readonly failures: Counter;
   readonly #gauge: Gauge;
-  readonly #open = new Set<OpenStream>();
+  readonly #open = new Set<object>();
 
   constructor(metrics: Metrics) {
     this.resets = metrics.counter(
@@ -31,15 +17,11 @@ export class StreamRegistry {
     this.#gauge = metrics.gauge("changes.streams", "Open change streams");
   }
 
-  list(): readonly OpenStream[] {
-    return [...this.#open];
-  }
-
-  recordOpened(stream: OpenStream): void {
+  recordOpened(stream: object): void {
     this.#gauge.set(this.#open.add(stream).size);
   }
 
-  recordClosed(stream: OpenStream): void {
+  recordClosed(stream: object): void {
     this.#open.delete(stream);
     this.#gauge.set(this.#open.size);
   }

@@ -10,7 +10,6 @@ import {
   formatSyncedEvent,
 } from "./events.ts";
 import { type ChangeBatch, ChangeFeed, type FeedOptions, type FeedSubscriber } from "./feed.ts";
-import type { StreamClient } from "./registry.ts";
 
 /** Bounds the batches that wait for a client. It gets older changes from the servers' log. */
 const MAX_PENDING_BYTES = 2 * 1024 * 1024;
@@ -21,7 +20,6 @@ const MAX_PENDING_BATCHES = 1_024;
  * lists, resumes or reads slowly, it is served at its own pace until it reaches the feed.
  */
 export class ChangeWatcher implements FeedSubscriber, Disposable {
-  readonly client: StreamClient;
   readonly #options: FeedOptions;
   readonly #sink: EventStreamWriter;
   readonly #feed: ChangeFeed;
@@ -36,13 +34,7 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
   #cancelListing: (() => void) | undefined;
 
   /** Starts the stream after a position, or with a listing if its index is 0. */
-  constructor(
-    options: FeedOptions,
-    sink: EventStreamWriter,
-    { index, epoch }: StreamPosition,
-    client: StreamClient,
-  ) {
-    this.client = client;
+  constructor(options: FeedOptions, sink: EventStreamWriter, { index, epoch }: StreamPosition) {
     this.#options = options;
     this.#sink = sink;
     this.#index = index;
@@ -50,10 +42,6 @@ export class ChangeWatcher implements FeedSubscriber, Disposable {
     options.registry.recordOpened(this);
     this.#feed = ChangeFeed.subscribe(options, this);
     runInBackground(this.#start(), (error) => this.fail(error));
-  }
-
-  get progress(): { readonly index: number; readonly isBehind: boolean } {
-    return { index: this.#index, isBehind: this.#state === "behind" };
   }
 
   deliver(batch: ChangeBatch): void {

@@ -36,6 +36,7 @@ const ROUTES = {
     GET /v1/agent/health/service/name/*name; PUT /v1/event/fire/*name; GET /v1/event/list;
     GET /v1/agent/journal; GET /v1/watch; GET /v1/coordinate/datacenters;
     GET /v1/changes/access; GET /v1/agent/catalog-access;
+    GET /v1/consumers; PUT /v1/consumers/retry; PUT,DELETE /v1/consumer/*id;
     GET /v1/changes/kv/*prefix; GET /v1/changes/service/*service;
     GET /v1/coordinate/nodes; GET /v1/coordinate/node/*node; PUT /v1/coordinate/update;
     GET /v1/acl/token/self; POST /v1/acl/login; POST /v1/acl/logout; GET /v1/acl/replication;
@@ -84,7 +85,7 @@ const ROUTES = {
     POST /v1/operator/raft/transfer-leader; PUT /v1/operator/kvorum/transfer-leader;
     GET /v1/operator/kvorum/trace; PUT /v1/operator/kvorum/verify;
     PUT /v1/operator/autopilot/configuration; GET,PUT /v1/snapshot; GET /v1/agent/monitor;
-    GET /v1/agent/watchers; PUT /v1/agent/reload; PUT /v1/agent/join/*address;
+    PUT /v1/agent/reload; PUT /v1/agent/join/*address;
     PUT /v1/agent/force-leave/*node; PUT /v1/agent/leave; PUT /v1/agent/token/*name;
     GET /v1/acl/tokens; PUT /v1/acl/token; GET,PUT,DELETE /v1/acl/token/*id; GET /v1/acl/policies;
     PUT /v1/acl/policy; GET,PUT,DELETE /v1/acl/policy/*id; GET /v1/acl/policy/name/*name;
@@ -117,6 +118,7 @@ const METHODS = {
     Catalog.ServiceNodes; Catalog.NodeServices; Health.Node; Health.Checks; Health.State;
     Health.ServiceNodes; Health.Instances; Internal.Nodes; Internal.Node; Internal.Services;
     Coordinate.Update; Coordinate.ListNodes; Coordinate.Node; Coordinate.Datacenters;
+    Consumers.Report; Consumers.List; Consumers.Retry;
     Query.Create; Query.Update; Query.Delete; Query.Get; Query.List; Query.Resolve;
     Query.Instances; Query.Execute; Journal.Read; Event.Fire; Acl.Self; Acl.Resolve;
     Acl.Explain;

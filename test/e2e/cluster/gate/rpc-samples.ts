@@ -207,6 +207,10 @@ export function buildRpcSample(
       subject: { kind: "kv", prefix: "" },
       after: Number(ids.tokenIndex ?? 1),
     }),
+    ...(method.startsWith("Consumers") && {
+      subject: { Kind: "prefix", Name: "" },
+      ...{ run: "", sequence: 0, consumers: [], turns: [] },
+    }),
     ...(method === "Journal.Read" && { after: 0, limit: 100, key: undefined }),
   };
 }

@@ -142,13 +142,14 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/operator/autopilot/state`),
   "describes this agent, not the store": words(`
     /v1/agent/self /v1/agent/version /v1/agent/members /v1/agent/suspicions /v1/agent/metrics
-    /v1/agent/host /v1/agent/services /v1/agent/service/*id /v1/agent/checks /v1/agent/watchers
+    /v1/agent/host /v1/agent/services /v1/agent/service/*id /v1/agent/checks
     /v1/agent/check/transitions/*id /v1/agent/health/service/id/*id /v1/backup/directory
     /v1/agent/health/service/name/*name /v1/event/list /debug/pprof/*profile
     /v1/agent/catalog-access
     /v1/internal/ui/warnings`),
   "is paged, as `volumes.test.ts` checks": words(`
     /v1/volumes /v1/volume/info/*name /v1/backup/volumes`),
+  "has a limited number of short rows": ["/v1/consumers"],
   "has one short row per backup in the repository": ["/v1/backups"],
   "is paged, as `kv-history.test.ts` checks": ["/v1/kv-history/versions/*key"],
   "is paged, as `kv-plans.test.ts` checks": ["/v1/kv-history/undo/*key"],
@@ -220,6 +221,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "History.Rules",
     "Operator.Load",
     "Notify.List",
+    "Consumers.List",
     "Internal.LeaderProblems",
     "Internal.Warnings",
     "Swarm.GossipKeys",

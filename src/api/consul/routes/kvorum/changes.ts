@@ -1,7 +1,4 @@
-import { byteStringToUtf8 } from "../../../../lib/util/byte-string.ts";
 import type { ChangeSubject, StreamPosition } from "../../../../model/index.ts";
-import { requirePermission } from "../../agent-acl.ts";
-import { getStreamRegistry } from "../../changes/registry.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { parseReadOptions, READ_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
@@ -112,16 +109,6 @@ export const changeRoutes: readonly Route[] = [
     responses: { 200: "MissingPermission or PartlyDenied, as for `/v1/changes/access`" },
     handle: checkCatalogAccess,
   },
-  {
-    method: "GET",
-    path: "/v1/agent/watchers",
-    description: "List this agent's change streams, and the index that each has been sent",
-    parameters: [],
-    responses: {
-      200: "A list with Kind (`kv` or `service`), Name, Address, UserAgent, Index and Behind",
-    },
-    handle: (_call, context) => listWatchers(context),
-  },
 ];
 
 /** Reads only the token's rules, so it reveals no data, and asks no server once they are cached. */
@@ -137,27 +124,6 @@ function checkCatalogAccess(
     return jsonResponse(JSON.stringify({ MissingPermission: authorizer.lastDenial }));
   const isPartlyDenied = !authorizer.allowsAllUnder(resource, "", "read");
   return jsonResponse(JSON.stringify({ PartlyDenied: isPartlyDenied || undefined }));
-}
-
-function listWatchers({ authorizer, config, platform }: RouteContext): RouteResponse {
-  requirePermission(authorizer, authorizer.allows("agent", config.nodeName, "read"));
-  const streams = getStreamRegistry(platform.metrics).list();
-  const rows = streams.flatMap(({ client: { subject, address, userAgent }, progress }) => {
-    const isReadable =
-      subject.kind === "kv"
-        ? authorizer.allows("key", subject.prefix, "read")
-        : authorizer.allows("service", subject.service, "read");
-    if (!isReadable) return [];
-    return {
-      Kind: subject.kind,
-      Name: subject.kind === "kv" ? byteStringToUtf8(subject.prefix) : subject.service,
-      Address: address,
-      UserAgent: userAgent,
-      Index: progress.index,
-      Behind: progress.isBehind,
-    };
-  });
-  return jsonResponse(JSON.stringify(rows));
 }
 
 async function streamChanges(

@@ -1,11 +1,7 @@
+import { type ConsumerReport, type ConsumerSubject } from "../../../../lib/util/consumers.ts";
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { nonNegativeIntSchema, record } from "../../../../lib/util/schema.ts";
-import {
-  type ConsumerReport,
-  type ConsumerSubject,
-  consumerReportSchema,
-  mayReadSubject,
-} from "../../../../model/index.ts";
+import { consumerReportSchema, mayReadSubject } from "../../../../model/index.ts";
 import { requirePermission } from "../../agent-acl.ts";
 import { createJsonBodyRule, decodeBody, decodeRequest } from "../../body.ts";
 import type { AgentConsumers } from "../../interfaces.ts";
@@ -20,7 +16,7 @@ const ID_PARAMETER = pathParam("id", "A secret that the consumer chooses, such a
 const SUBJECT_KINDS = ["key", "service", "prefix"] as const;
 const SUBJECT_PARAMETERS = [
   queryParam("key", "text", "The key"),
-  queryParam("prefix", "text", "A prefix of keys, instead of a key. The default is all keys"),
+  queryParam("prefix", "text", "A prefix of keys, instead of a key"),
   queryParam("service", "text", "A service's name, instead of a key"),
   ...WRITE_PARAMETERS,
 ];
@@ -35,7 +31,7 @@ export const consumerRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/consumers",
-    description: "List the cluster's consumers of a key, a prefix or a service",
+    description: "List the cluster's consumers of a key, a prefix or a service, or all of them",
     parameters: SUBJECT_PARAMETERS,
     responses: { 200: "`Consumers`, and `IsComplete`, which is false soon after an election" },
     async handle(call, context) {
@@ -53,7 +49,7 @@ export const consumerRoutes: readonly Route[] = [
     responses: { 200: "`Count`, the number of those consumers" },
     async handle(call, context) {
       const Count = await callBackend(call, context, "Consumers.Retry", {
-        subject: parseSubject(call),
+        subject: parseSubject(call) ?? { Kind: "prefix", Name: "" },
       });
       return jsonResponse(JSON.stringify({ Count }));
     },
@@ -128,9 +124,10 @@ function parseId({ name }: HttpApiRequest): string {
   throw new BadRequestError("The ID of a consumer must have 32 to 64 letters, digits, _ and -");
 }
 
-function parseSubject({ query }: HttpApiRequest): ConsumerSubject {
-  const [Kind = "prefix", other] = SUBJECT_KINDS.filter((kind) => query.has(kind));
+function parseSubject({ query }: HttpApiRequest): ConsumerSubject | undefined {
+  const [Kind, other] = SUBJECT_KINDS.filter((kind) => query.has(kind));
   if (other !== undefined) throw new BadRequestError("Use only one of key, prefix and service");
+  if (Kind === undefined) return undefined;
   const name = query.get(Kind);
   return { Kind, Name: Kind === "service" ? name : name.replace(/^\//, "") };
 }

@@ -93,6 +93,8 @@ export const UNRELATED_ROUTES: readonly string[] = [
   "/v1/acl/info/*id",
   "/v1/acl/replication",
   "/v1/openapi.json",
+  // Compared in cli/rollouts.test.ts.
+  "/v1/consumers",
   // Denies with status 500, as in Consul.
   "/v1/operator/keyring",
   // About agents and workloads, of which the teams have none.
@@ -140,6 +142,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Status.CheckReplica",
   ],
   "about the agent's own earlier reads": ["Answers.Renew", "Answers.Wait"],
+  "compared in cli/rollouts.test.ts": ["Consumers.List"],
   "compared in ../changes.test.ts": ["Kubernetes.List", "Kubernetes.Changes"],
   "needs write access to the whole prefix": ["History.Changes", "History.Undo"],
   "about logs, and not about the store": ["Internal.Warnings"],

@@ -7,10 +7,10 @@ import { executeTemplate } from "../../lib/template/run.ts";
 import { parseTemplate } from "../../lib/template/syntax.ts";
 import type { TemplateFunction } from "../../lib/template/values.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { asJsonObjects, asString, asStrings } from "../../lib/util/json.ts";
+import { asJsonObject, asJsonObjects, asString, asStrings } from "../../lib/util/json.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
-import { createCatalogQuery } from "../template/inputs/queries.ts";
+import { createServiceQuery } from "../template/inputs/queries.ts";
 import type { Rendering } from "../template/inputs/rendering.ts";
 import { Settings } from "../tool-config/settings.ts";
 import { describeCodeVariable, describeUnusableValue, type Variables } from "./variables.ts";
@@ -165,8 +165,8 @@ function parseService(block: Settings): VariableSource {
   if (name === undefined)
     throw new BadRequestError(`A service must be [TAG.]NAME[@DATACENTER][~NEAR], not "${text}"`);
   const subject = `the service "${text}"`;
-  const path = `/v1/catalog/service/${name}`;
-  const query = createCatalogQuery(subject, path, { dc, near, tag }, { service: name });
+  // A query of the catalog would miss the versions in which only a check has changed.
+  const query = createServiceQuery(subject, name, { dc, near, tag });
   const format = (field: (typeof SERVICE_FIELDS)[number], service: string): string => {
     const setting = `service.format_${field}` as const;
     const functions = { service: () => service, key: () => field };
@@ -177,14 +177,15 @@ function parseService(block: Settings): VariableSource {
     subject,
     read(rendering) {
       // Each instance replaces the variables of the one before it, whatever its health.
-      const instance = rendering.read(query, asJsonObjects)?.at(-1);
-      if (instance === undefined) return [];
+      const row = rendering.read(query, asJsonObjects)?.at(-1);
+      if (row === undefined) return [];
+      const instance = asJsonObject(row["Service"]);
       const values = {
-        id: asString(instance["ServiceID"]),
-        name: asString(instance["ServiceName"]),
-        address: asString(instance["ServiceAddress"]),
-        tag: asStrings(instance["ServiceTags"]).sort().join(","),
-        port: String(instance["ServicePort"]),
+        id: asString(instance["ID"]),
+        name: asString(instance["Service"]),
+        address: asString(instance["Address"]),
+        tag: asStrings(instance["Tags"]).sort().join(","),
+        port: String(instance["Port"]),
       };
       return SERVICE_FIELDS.map((key) => [format(key, values.name), Buffer.from(values[key])]);
     },

@@ -1,5 +1,7 @@
 import type { Template } from "../../lib/template/syntax.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
+import type { ConsumerProblem } from "../../lib/util/consumers.ts";
+import type { Versions } from "./inputs/versions.ts";
 import type { TemplateSpec } from "./options.ts";
 import type { RenderedFile } from "./publish.ts";
 
@@ -22,6 +24,16 @@ export class FileGroup {
   #deadline = 0;
   #wasWritten = false;
   #isCurrent = false;
+  #failure: ConsumerProblem | undefined;
+  #isUntried = false;
+  /** The inputs of `#files`, of the files on disk, and of those that the program has loaded. */
+  readonly #versions: Record<"rendered" | "written" | "loaded", Versions> = {
+    rendered: [],
+    written: [],
+    loaded: [],
+  };
+  /** Whether the commands have succeeded since the last write. */
+  #isLoaded = false;
 
   constructor(templates: ReadonlyMap<TemplateSpec, Template>) {
     this.templates = templates;
@@ -41,12 +53,43 @@ export class FileGroup {
     return this.#isCurrent;
   }
 
+  /** Why the last attempt to write the files has failed. */
+  get failure(): ConsumerProblem | undefined {
+    return this.#failure;
+  }
+
+  /** Whether the last rendering still waits for its first attempt. */
+  get isUntried(): boolean {
+    return this.#isUntried;
+  }
+
+  /** The versions that the program may use. Until a command has succeeded, there are two sets. */
+  get usedVersions(): readonly Versions[] {
+    return [this.#versions.written, this.#versions.loaded];
+  }
+
+  /** Records versions of the inputs that give the last rendering. */
+  setVersions(versions: Versions): void {
+    if (this.#files === undefined) return;
+    this.#versions.rendered = versions;
+    if (!this.#isCurrent) return;
+    this.#versions.written = versions;
+    if (this.#isLoaded) this.#versions.loaded = versions;
+  }
+
+  /** Records that no command is pending. */
+  markLoaded(): void {
+    this.#isLoaded = true;
+    this.#versions.loaded = this.#versions.written;
+  }
+
   /** Schedules a rendering if it differs from the last one. `undefined` withholds the files. */
   update(files: readonly RenderedFile[] | undefined, now: number): void {
     const previous = this.#files;
     this.#files = files;
     if (files?.every(({ content }, at) => previous?.[at]?.content.equals(content))) return;
     this.#isCurrent = false;
+    this.#isUntried = files !== undefined;
     this.#dueAt = NEVER;
     if (files === undefined) return;
     const waits = files.map(({ spec }) => spec.wait);
@@ -60,10 +103,16 @@ export class FileGroup {
     return this.#dueAt <= now ? this.#files : undefined;
   }
 
-  finish(hasSucceeded: boolean, now: number): void {
+  finish(failure: ConsumerProblem | undefined, now: number): void {
+    const hasSucceeded = failure === undefined;
+    this.#failure = failure;
+    this.#isUntried = false;
     this.#deadline = NEVER;
     this.#dueAt = hasSucceeded ? NEVER : now + this.#backoff.nextMs();
     this.#isCurrent = hasSucceeded;
     this.#wasWritten ||= hasSucceeded;
+    if (!hasSucceeded) return;
+    this.#isLoaded = false;
+    this.#versions.written = this.#versions.rendered;
   }
 }

@@ -1,4 +1,5 @@
 // Connects the runner to the signals, the program of `-exec`, and systemd.
+import { ConsumerReporter } from "../../api/mirror/index.ts";
 import { TemplateError } from "../../lib/template/errors.ts";
 import type { Template } from "../../lib/template/syntax.ts";
 import { getErrorMessage, wrapError } from "../../lib/util/errors.ts";
@@ -63,7 +64,7 @@ async function runTemplates(
     log("ERROR", `Failed to notify systemd: ${getErrorMessage(error)}`),
   );
   let programExit: Promise<number> | undefined;
-  const runner = new TemplateRunner({
+  const runner: TemplateRunner = new TemplateRunner({
     ...loaded,
     client,
     log,
@@ -78,7 +79,13 @@ async function runTemplates(
     onChange() {
       if (options.program?.followsChanges) program.refresh();
     },
+    onStatus: () => reporter?.update(),
   });
+  const identity = { kind: "template", name: options.name } as const;
+  await using reporter =
+    options.isOnce || options.isDry
+      ? undefined
+      : new ConsumerReporter(client, { ...identity, getStatus: () => runner.getStatus() });
   const stop = (): void => {
     if (program.isReloading) runner.stop();
     // A program that is still shutting down keeps getting current files.

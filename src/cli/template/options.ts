@@ -1,4 +1,4 @@
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import type { Environment } from "../../api/client/index.ts";
 import { PasswdUserDatabase } from "../../lib/platform/index.ts";
 import { DEFAULT_DELIMITERS } from "../../lib/template/tokens.ts";
@@ -40,6 +40,8 @@ interface ProgramSpec {
 }
 
 export interface TemplateOptions {
+  /** The name under which the process reports to its agent. */
+  readonly name: string;
   /** The files of a group change together. */
   readonly groups: readonly (readonly TemplateSpec[])[];
   readonly program: ProgramSpec | undefined;
@@ -80,6 +82,11 @@ export const TEMPLATE_FLAGS: readonly FlagSpec[] = [
     help: "Mode of the files that have no perms. By default, a file keeps its mode, and a new one gets 0600.",
   },
   {
+    name: "name",
+    kind: "string",
+    help: "The name of this process in kv watchers. Defaults to the name of the first file.",
+  },
+  {
     name: "template",
     kind: "strings",
     value: "in:out[:command]",
@@ -106,9 +113,11 @@ export async function parseTemplateOptions(
   if (specs.length === 0 && program === undefined)
     throw new BadRequestError("Name a template with -template=IN:OUT, or in a file of -config");
   checkDestinations(specs, isDry);
+  if (flags.string("name") === "" && flags.has("name")) throw new BadRequestError("-name is empty");
   // A check must see all files as they will be.
   const groups = check === undefined ? [...blockSpecs.map((spec) => [spec]), flagSpecs] : [specs];
   return {
+    name: flags.string("name") || basename(specs[0]?.destination ?? ""),
     groups: groups.filter((group) => group.length > 0),
     program: isDry ? undefined : program,
     check,

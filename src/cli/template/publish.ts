@@ -1,5 +1,6 @@
 import { basename, dirname, join } from "node:path";
 import type { Template } from "../../lib/template/syntax.ts";
+import type { ConsumerProblem } from "../../lib/util/consumers.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import { fileExists } from "../input.ts";
 import {
@@ -38,7 +39,7 @@ interface PublishContext extends HookContext {
 export async function replaceFiles(
   files: readonly RenderedFile[],
   context: PublishContext,
-): Promise<string | undefined> {
+): Promise<ConsumerProblem | undefined> {
   const { allowsEmpty } = context.options;
   const changes = new Map<TemplateSpec, StagedFile>();
   try {
@@ -48,10 +49,13 @@ export async function replaceFiles(
       if (staged === undefined) continue;
       changes.set(spec, staged);
       if (!allowsEmpty && isBlank(content) && !isBlank(await staged.readPrevious()))
-        return `${destination} would become empty, so it stays. To accept that, add -allow-empty`;
+        return {
+          Cause: "invalid",
+          Message: `${destination} would become empty, so it stays. To accept that, add -allow-empty`,
+        };
     }
     const rejection = await checkChanges(files, changes, context);
-    if (rejection !== undefined) return rejection;
+    if (rejection !== undefined) return { Cause: "check", Message: rejection };
     for (const { destination, command } of changes.keys())
       if (command !== undefined) await writeStateFile(getMarkPath(destination), []);
     for (const [{ destination }, staged] of changes) {
@@ -61,7 +65,7 @@ export async function replaceFiles(
     return undefined;
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
-    return `Failed to replace a file: ${error.message}`;
+    return { Cause: "invalid", Message: `Failed to replace a file: ${error.message}` };
   } finally {
     for (const staged of changes.values()) await staged[Symbol.asyncDispose]();
   }

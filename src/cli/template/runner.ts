@@ -1,11 +1,14 @@
+import { type ConsumerStatus, listConsumerInputs } from "../../api/mirror/index.ts";
 import { realClock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import type { Template } from "../../lib/template/syntax.ts";
+import type { ConsumerProblem } from "../../lib/util/consumers.ts";
 import type { AdvisingClient } from "../advising-client.ts";
 import type { Terminal } from "../command.ts";
 import { escapeControlCharacters } from "../escape.ts";
 import { createRetryBackoff, FileGroup, NEVER } from "./file-group.ts";
 import { TemplateInputs } from "./inputs/inputs.ts";
-import type { Obstacle, Rendering } from "./inputs/rendering.ts";
+import { type Obstacle, type Rendering, toObstacleProblem } from "./inputs/rendering.ts";
+import { selectOldest, type Versions } from "./inputs/versions.ts";
 import type { TemplateOptions, TemplateSpec } from "./options.ts";
 import { type RenderedFile, replaceFiles, runPendingCommands } from "./publish.ts";
 import { renderTemplate } from "./source.ts";
@@ -23,6 +26,8 @@ interface RunnerContext {
   readonly onReady: () => void;
   /** Runs whenever files have been replaced after that. */
   readonly onChange: () => void;
+  /** Runs whenever the status may have changed. */
+  readonly onStatus: () => void;
 }
 
 /** `done` is the result of `-once`. */
@@ -43,6 +48,16 @@ export class TemplateRunner implements AsyncDisposable {
   #commandsDueAt = 0;
   /** The problems that have been logged, by their source, until the files are current again. */
   readonly #problems = new Map<FileGroup | "rendering" | "commands", string>();
+  #renderingProblem: ConsumerProblem | undefined;
+  #commandProblem: ConsumerProblem | undefined;
+  /** Whether the last rendering has lacked an input, so that its outcome is open. */
+  #isLoading = false;
+  #isPublishing = false;
+  /** The versions that give the last rendering. */
+  #rendered: Versions = [];
+  /** The versions to which the reported problem applies, or else `#rendered`. */
+  #seen: Versions = [];
+  #problem: ConsumerProblem | undefined;
 
   constructor(context: RunnerContext) {
     const { client, options, groups } = context;
@@ -50,9 +65,12 @@ export class TemplateRunner implements AsyncDisposable {
     this.#groups = groups.map((templates) => new FileGroup(templates));
     this.#inputs = new TemplateInputs(
       { client, allowsIncomplete: options.allowsIncomplete },
-      () => {
-        this.#needsRendering = true;
-        this.#wakeUp.abort();
+      {
+        onChange: () => {
+          this.#needsRendering = true;
+          this.#wakeUp.abort();
+        },
+        onVersions: () => this.#recordVersions(),
       },
     );
   }
@@ -68,6 +86,16 @@ export class TemplateRunner implements AsyncDisposable {
       else await this.#publish();
     }
     return this.#outcome;
+  }
+
+  getStatus(): ConsumerStatus {
+    const sets = this.#groups.flatMap((group) => group.usedVersions);
+    // A set that lacks an input is older than the first rendering that has read it.
+    const used = sets.flatMap((set) => listConsumerInputs(set, this.#seen));
+    const inUse = selectOldest(
+      used.map(({ Kind, Name, InUse }) => ({ Kind, Name, Version: InUse })),
+    );
+    return { Inputs: listConsumerInputs(inUse, this.#seen), Problem: this.#problem };
   }
 
   /** Ends `run` after the current change. */
@@ -92,21 +120,46 @@ export class TemplateRunner implements AsyncDisposable {
     const groups = this.#groups.filter((group) => !(isOnce && group.wasWritten));
     const texts = groups.flatMap((group) => [...group.templates.values()].map(({ text }) => text));
     let isFatal = false;
+    let cause: ConsumerProblem["Cause"] | undefined;
     const obstacle = this.#inputs.render(texts, (rendering) => {
       const results = groups.map((group) => this.#renderGroup(group, rendering));
       const obstacles = results.flatMap(({ obstacle }) => obstacle ?? []);
       const messages = new Set(obstacles.flatMap((it) => ("message" in it ? it.message : [])));
       // The inputs hide the values in this message.
       if (messages.size > 0) rendering.fail([...messages].join(". "));
+      cause = obstacles.flatMap((it) => toObstacleProblem(it)?.Cause ?? [])[0];
+      this.#isLoading = obstacles.some(({ kind }) => kind === "loading");
       isFatal = results.some((result) => result.isFatal);
       // Groups wait for each other's reads, so that a shared command runs only once.
-      const isUsable = !rendering.isOverLimit && obstacles.every(({ kind }) => kind !== "loading");
+      const isUsable = !rendering.isOverLimit && !this.#isLoading;
       for (const { group, files, obstacle } of results)
         group.update(isUsable && obstacle === undefined ? files : undefined, realClock.now());
     });
-    if (obstacle === undefined || obstacle.kind === "loading") return;
-    this.#report("rendering", obstacle.message);
+    const message = obstacle?.kind === "loading" ? undefined : obstacle?.message;
+    if (message !== undefined) this.#renderingProblem = cause && { Cause: cause, Message: message };
+    else if (!this.#isLoading) this.#renderingProblem = undefined;
+    this.#recordVersions();
+    if (message === undefined) return;
+    this.#report("rendering", message);
     if (isFatal) this.#outcome = "failed";
+  }
+
+  /** Credits the last rendering with the newest versions, unless their data differs from its own. */
+  #recordVersions(): void {
+    if (this.#needsRendering) return;
+    this.#rendered = this.#inputs.versions;
+    for (const group of this.#groups) group.setVersions(this.#rendered);
+    this.#updateStatus();
+  }
+
+  #updateStatus(): void {
+    const failure = this.#groups.find((group) => group.failure !== undefined)?.failure;
+    this.#problem = this.#renderingProblem ?? failure ?? this.#commandProblem;
+    // A writer must not take the failure of an earlier version for that of its own change.
+    const isOpen = this.#isLoading || this.#isPublishing || this.#groups.some((it) => it.isUntried);
+    if (this.#problem === undefined || !isOpen || this.#seen.length === 0)
+      this.#seen = this.#rendered;
+    this.#context.onStatus();
   }
 
   #renderGroup(
@@ -143,13 +196,14 @@ export class TemplateRunner implements AsyncDisposable {
     };
     const context = { options, env: options.env, signal, onReplaced };
     const now = realClock.now();
+    this.#isPublishing = true;
     for (const group of this.#groups) {
       const files = group.getDueFiles(now);
       if (files === undefined) continue;
       const failure = options.isDry ? this.#print(files) : await replaceFiles(files, context);
       if (signal.aborted) return;
-      group.finish(failure === undefined, realClock.now());
-      if (failure !== undefined) this.#report(group, failure);
+      group.finish(failure, realClock.now());
+      if (failure !== undefined) this.#report(group, failure.Message);
       if (failure !== undefined && this.#endsOnFailure(group)) this.#outcome = "failed";
     }
     const failure = options.isDry ? undefined : await runPendingCommands(context);
@@ -159,6 +213,11 @@ export class TemplateRunner implements AsyncDisposable {
     this.#commandsDueAt =
       failure === undefined ? NEVER : realClock.now() + this.#commandBackoff.nextMs();
     if (failure !== undefined) this.#report("commands", failure);
+    else for (const group of this.#groups) group.markLoaded();
+    this.#commandProblem =
+      failure === undefined ? undefined : { Cause: "reload", Message: failure };
+    this.#isPublishing = false;
+    this.#updateStatus();
     if (this.#groups.every((group) => group.wasWritten)) this.#conclude(failure === undefined);
   }
 

@@ -1,6 +1,11 @@
 import type { TemplateValue } from "../../../lib/template/values.ts";
 import { asStrings } from "../../../lib/util/json.ts";
-import { createCatalogQuery, createDatacentersQuery, LOCAL_NODE_QUERY } from "../inputs/queries.ts";
+import {
+  createCatalogQuery,
+  createDatacentersQuery,
+  createServiceQuery,
+  LOCAL_NODE_QUERY,
+} from "../inputs/queries.ts";
 import type { Rendering } from "../inputs/rendering.ts";
 import { createQueryError, type FunctionTable, toText } from "./arguments.ts";
 import {
@@ -73,12 +78,7 @@ function readService(rendering: Rendering, args: readonly TemplateValue[]): Temp
   const statuses = list.split(",").filter((status) => status !== "");
   if (!statuses.every((status) => STATUSES.includes(status)))
     throw new Error(`a status must be one of ${STATUSES.join(", ")}`);
-  const query = createCatalogQuery(
-    `the service "${name}"`,
-    `/v1/health/service/${name}`,
-    { dc, near, tag },
-    { service: name },
-  );
+  const query = createServiceQuery(`the service "${name}"`, name, { dc, near, tag });
   const instances =
     rendering.read(query, (json) => decodeInstances(json, near === undefined)) ?? [];
   if (statuses.includes("any")) return instances;

@@ -1,26 +1,40 @@
-import { createMask } from "../mask.ts";
-import { KeySource } from "./key-source.ts";
+import type { ConsumerSubject } from "../../../lib/util/consumers.ts";
+import { createMask, type Mask } from "../mask.ts";
+import { isSubjectSelected, KeySource } from "./key-source.ts";
 import type { SharedQueryContext } from "./queries.ts";
-import { QueryWatch } from "./query-watch.ts";
+import { type InputListener, QueryWatch } from "./query-watch.ts";
 import { type Obstacle, Rendering } from "./rendering.ts";
+import { getSubjectId, selectOldest, type Versions } from "./versions.ts";
 
 /** Watches exactly the inputs that the last rendering has asked for. */
 export class TemplateInputs implements AsyncDisposable {
   readonly #context: SharedQueryContext;
-  readonly #onChange: () => void;
+  readonly #listener: InputListener;
   readonly #watches = new Map<string, QueryWatch>();
   /** By datacenter, where "" is the client's own. */
   readonly #keySources = new Map<string, KeySource>();
   readonly #tasks = new Set<Promise<unknown>>();
+  /** The subjects of the last rendering by ID, and whether their names are free of values. */
+  #subjects: ReadonlyMap<string, boolean> = new Map();
 
-  constructor(context: SharedQueryContext, onChange: () => void) {
+  constructor(context: SharedQueryContext, listener: InputListener) {
     this.#context = context;
-    this.#onChange = onChange;
+    this.#listener = listener;
   }
 
   /** Whether an input has neither a result nor an error yet. */
   get isLoading(): boolean {
     return [...this.#watches.values(), ...this.#keySources.values()].some((it) => it.isLoading);
+  }
+
+  /**
+   * The newest versions of the keys, prefixes and services that the last rendering has asked for.
+   * Omits the inputs that have not loaded, and those whose names contain a word of a value.
+   */
+  get versions(): Versions {
+    const services = [...this.#watches.values()].flatMap(({ version }) => version ?? []);
+    const all = [...this.#keyVersions, ...services];
+    return selectOldest(all.filter((input) => this.#subjects.get(getSubjectId(input))));
   }
 
   /**
@@ -36,7 +50,15 @@ export class TemplateInputs implements AsyncDisposable {
       this.#context.client.describeError(error),
     );
     execute(rendering);
-    const obstacle = this.#hideValues(rendering, templates);
+    let mask: Mask | undefined;
+    const hideValues: Mask = (text) => {
+      mask ??= this.#createMask(rendering, templates);
+      return mask(text);
+    };
+    this.#recordSubjects(rendering, hideValues);
+    let { obstacle } = rendering;
+    if (obstacle !== undefined && obstacle.kind !== "loading")
+      obstacle = { ...obstacle, message: hideValues(obstacle.message) };
     // The old watches stay, because a change to one of them can reduce the number of inputs.
     if (!rendering.isOverLimit) this.#watch(rendering);
     return obstacle;
@@ -47,10 +69,29 @@ export class TemplateInputs implements AsyncDisposable {
     await Promise.all(this.#tasks);
   }
 
-  /** Returns the obstacle without values, which a template can make a part of a name. */
-  #hideValues(rendering: Rendering, templates: readonly string[]): Obstacle | undefined {
-    const { obstacle, queries, keyUsages } = rendering;
-    if (obstacle === undefined || obstacle.kind === "loading") return obstacle;
+  get #keyVersions(): Versions {
+    return this.#keySources.get("")?.versions ?? [];
+  }
+
+  /** Examines each name once, while the values from which it may have been built are known. */
+  #recordSubjects({ queries, keyUsages }: Rendering, hideValues: Mask): void {
+    const { certain = new Set<string>(), guesses = new Set<string>() } = keyUsages.get("") ?? {};
+    // The view can still have a name that was built from an earlier value.
+    const keys = this.#keyVersions.filter(
+      (subject) => isSubjectSelected(subject, certain) || isSubjectSelected(subject, guesses),
+    );
+    const services = [...queries.values()].flatMap(({ service }): ConsumerSubject[] =>
+      service === undefined ? [] : [{ Kind: "service", Name: service }],
+    );
+    const entries = [...keys, ...services].map((subject) => {
+      const id = getSubjectId(subject);
+      return [id, this.#subjects.get(id) ?? hideValues(subject.Name) === subject.Name] as const;
+    });
+    this.#subjects = new Map(entries);
+  }
+
+  /** Returns a mask for the values that a template can make a part of a name. */
+  #createMask({ queries, keyUsages }: Rendering, templates: readonly string[]): Mask {
     const known = [...this.#keySources.values()].map((source) => source.listNamesAndValues());
     const names = [
       ...queries.keys(),
@@ -61,7 +102,7 @@ export class TemplateInputs implements AsyncDisposable {
       ...known.flatMap((source) => source.values),
       ...[...this.#watches.values()].map((watch) => watch.text),
     ];
-    return { ...obstacle, message: createMask({ values, templates, names })(obstacle.message) };
+    return createMask({ values, templates, names });
   }
 
   #watch({ queries, keyUsages }: Rendering): void {
@@ -69,7 +110,7 @@ export class TemplateInputs implements AsyncDisposable {
     disposeUnused(this.#keySources, keyUsages);
     for (const [id, query] of queries) {
       if (this.#watches.has(id)) continue;
-      const watch = new QueryWatch(query, this.#context, this.#onChange);
+      const watch = new QueryWatch(query, this.#context, this.#listener);
       this.#watches.set(id, watch);
       this.#track(watch.ended);
     }
@@ -82,7 +123,7 @@ export class TemplateInputs implements AsyncDisposable {
 
   #createKeySource(datacenter: string): KeySource {
     const track = (task: Promise<unknown>): void => this.#track(task);
-    return new KeySource({ ...this.#context, datacenter, onChange: this.#onChange, track });
+    return new KeySource({ ...this.#context, ...this.#listener, datacenter, track });
   }
 
   /** Lets disposal wait for a task. A task rejects only for a bug, which then ends the process. */

@@ -7,7 +7,10 @@ import {
   type KeyView,
   watchKeys,
 } from "../../../api/mirror/index.ts";
+import type { ConsumerSubject } from "../../../lib/util/consumers.ts";
 import type { KvorumError } from "../../../lib/util/errors.ts";
+import type { InputListener } from "./query-watch.ts";
+import type { Versions } from "./versions.ts";
 
 const KEY_MARK = "key ";
 const FOLDER_MARK = "folder ";
@@ -18,11 +21,9 @@ interface Candidate {
   view?: KeyView;
 }
 
-interface KeySourceOptions {
+interface KeySourceOptions extends InputListener {
   readonly client: Client;
   readonly datacenter: string;
-  /** Runs after each new snapshot or new error, and when an error ends. */
-  readonly onChange: () => void;
   /** Receives the work that must end before the command does. */
   readonly track: (task: Promise<unknown>) => void;
 }
@@ -32,6 +33,17 @@ export function listSelectionNames({ keys, folders }: KeySelection): readonly st
   return [...keys.map((key) => KEY_MARK + key), ...folders.map((folder) => FOLDER_MARK + folder)];
 }
 
+/** Reports whether a subject is one of the names of a selection, or a prefix of one. */
+export function isSubjectSelected(
+  { Kind, Name }: ConsumerSubject,
+  names: ReadonlySet<string>,
+): boolean {
+  if (Kind === "key") return names.has(KEY_MARK + Name);
+  if (names.has(FOLDER_MARK + Name)) return true;
+  const starts = listSelectionNames({ keys: [Name], folders: [Name] });
+  return [...names].some((name) => starts.some((start) => name.startsWith(start)));
+}
+
 /** The keys that templates read in one datacenter, always at one index. */
 export class KeySource implements Disposable {
   readonly #options: KeySourceOptions;
@@ -39,6 +51,8 @@ export class KeySource implements Disposable {
   #next: Candidate | undefined;
   /** The last snapshot that templates have read. ACLs must not hide its keys from a later view. */
   #previous: KeySnapshot | undefined;
+  /** The view of `#previous`, which may have been closed. */
+  #lastView: KeyView | undefined;
   /** Whether ACLs denied `#next`, perhaps for a name that came from a placeholder. */
   #avoidsGuesses = false;
 
@@ -49,6 +63,11 @@ export class KeySource implements Disposable {
   get isLoading(): boolean {
     const view = this.#next?.view;
     return this.#next !== undefined && view?.snapshot === undefined && view?.error === undefined;
+  }
+
+  /** The newest versions of the view that templates have last read. */
+  get versions(): Versions {
+    return this.#lastView?.versions ?? [];
   }
 
   /** Lists the names that an error can quote, and the values from which they may be computed. */
@@ -64,6 +83,7 @@ export class KeySource implements Disposable {
       [this.#current, this.#next, this.#avoidsGuesses] = [this.#next, undefined, false];
     }
     this.#previous = this.#current?.view?.snapshot ?? this.#previous;
+    this.#lastView = this.#current?.view ?? this.#lastView;
     if (isDenied(this.#next) && !this.#avoidsGuesses) {
       this.#close(this.#next);
       [this.#next, this.#avoidsGuesses] = [undefined, true];
@@ -104,7 +124,7 @@ export class KeySource implements Disposable {
   }
 
   #open(names: ReadonlySet<string>): Candidate {
-    const { client, datacenter, onChange, track } = this.#options;
+    const { client, datacenter, onChange, onVersions, track } = this.#options;
     const listMarked = (mark: string): readonly string[] =>
       [...names].filter((name) => name.startsWith(mark)).map((name) => name.slice(mark.length));
     const selection = { keys: listMarked(KEY_MARK), folders: listMarked(FOLDER_MARK) };
@@ -113,6 +133,7 @@ export class KeySource implements Disposable {
       atStart: "retry",
       previous: this.#previous,
       datacenter: datacenter || undefined,
+      onVersions,
       onChange() {
         lastMessage = undefined;
         onChange();

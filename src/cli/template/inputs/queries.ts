@@ -11,7 +11,7 @@ import {
 import { MAX_TEMPLATE_LENGTH } from "../../../lib/template/budget.ts";
 import { fromTemplateBytes } from "../../../lib/template/bytes.ts";
 import { ignoreOperationalError } from "../../../lib/util/errors.ts";
-import { asJsonObject, asStrings, type JsonValue } from "../../../lib/util/json.ts";
+import { asJsonObject, asStrings, isJsonArray, type JsonValue } from "../../../lib/util/json.ts";
 import type { AdvisingClient } from "../../advising-client.ts";
 import { INCOMPLETE_REMEDY } from "../../hidden-by-acls.ts";
 import { readFileUpTo } from "../../input.ts";
@@ -39,6 +39,8 @@ export interface QueryResult {
   readonly value: JsonValue;
   /** The index after which the next read blocks. */
   readonly index?: string;
+  /** The version of the query's `service` that the value shows. */
+  readonly version?: number;
 }
 
 export interface Query {
@@ -48,6 +50,8 @@ export interface Query {
   readonly subject: string;
   /** The pause between reads, for a query that cannot block. */
   readonly pollMs?: number;
+  /** The name of the service that the query reads, unless it names a datacenter. */
+  readonly service?: string;
   /** Rejects with `KvorumError` or `FileError`. */
   read(context: QueryContext, index: string | undefined): Promise<QueryResult>;
 }
@@ -89,6 +93,34 @@ export function createCatalogQuery(
       });
       if (repeated.isFiltered) await rejectHiddenPart(context, listed, parameters, repeated);
       return repeated;
+    },
+  };
+}
+
+/** Creates a query for a service's instances and their checks. */
+export function createServiceQuery(
+  subject: string,
+  service: string,
+  parameters: Readonly<Record<"dc" | "near" | "tag", string | undefined>>,
+): Query {
+  const path = `/v1/health/service/${service}`;
+  const query = createCatalogQuery(subject, path, parameters, { service });
+  if (parameters.dc !== undefined) return query;
+  const lacksInstances = async ({ client, signal }: QueryContext): Promise<boolean> => {
+    const endpoint = { path, query: {}, blocking: "index", mayBeAbsent: false } as const;
+    const options = { index: undefined, signal, timeoutMs: READ_TIMEOUT_MS };
+    const { isEmpty, isFiltered } = await runBlockingQuery(client, endpoint, options);
+    return isEmpty && !isFiltered;
+  };
+  return {
+    ...query,
+    service,
+    async read(context, index) {
+      const result = await query.read(context, index);
+      const isEmpty = isJsonArray(result.value) && result.value.length === 0;
+      // The version is that of the whole service, which may have instances without the tag.
+      const isAbsent = isEmpty && (parameters.tag === undefined || (await lacksInstances(context)));
+      return { ...result, version: isAbsent ? 0 : Number(result.index) };
     },
   };
 }

@@ -1,5 +1,5 @@
 import { ListParser, sleepUnlessAborted } from "../../../api/client/index.ts";
-import { waitToRetry } from "../../../api/mirror/index.ts";
+import { type InputVersion, waitToRetry } from "../../../api/mirror/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { JsonSyntaxError } from "../../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
@@ -10,24 +10,39 @@ import type { Query, QueryContext, QueryResult, SharedQueryContext } from "./que
 /** Avoids a busy loop if a query returns the same index without blocking. */
 const UNCHANGED_DELAY_MS = 100;
 
+export interface InputListener {
+  /** Runs after each new result or new error, and when an error ends. */
+  readonly onChange: () => void;
+  /** Runs when an unchanged result has a new version. */
+  readonly onVersions: () => void;
+}
+
 /** Keeps the result of one query current, and retries every failure. */
 export class QueryWatch implements Disposable {
   /** Why the result is missing or may be out of date. */
   error: Error | undefined;
   /** Resolves when the watch has stopped. Rejects only for a bug. */
   readonly ended: Promise<void>;
+  readonly #service: string | undefined;
   readonly #stop = new AbortController();
   #result: QueryResult | undefined;
   #decoded: { readonly value: unknown } | undefined;
 
-  /** `onChange` runs after each new result or new error, and when an error ends. */
-  constructor(query: Query, context: SharedQueryContext, onChange: () => void) {
+  constructor(query: Query, context: SharedQueryContext, listener: InputListener) {
+    this.#service = query.service;
     const own = { signal: this.#stop.signal, parser: new ListParser() };
-    this.ended = this.#follow(query, { ...context, ...own }, onChange);
+    this.ended = this.#follow(query, { ...context, ...own }, listener);
   }
 
   get isLoading(): boolean {
     return this.#result === undefined && this.error === undefined;
+  }
+
+  /** The version of the last result, if the query reads a service. */
+  get version(): InputVersion | undefined {
+    const [Name, Version] = [this.#service, this.#result?.version];
+    if (Name === undefined || Version === undefined) return undefined;
+    return { Kind: "service", Name, Version };
   }
 
   /** The last result if it is text, such as a file's content. */
@@ -45,7 +60,8 @@ export class QueryWatch implements Disposable {
     this.#stop.abort();
   }
 
-  async #follow(query: Query, context: QueryContext, onChange: () => void): Promise<void> {
+  async #follow(query: Query, context: QueryContext, listener: InputListener): Promise<void> {
+    const { onChange, onVersions } = listener;
     const { signal } = context;
     while (!signal.aborted) {
       try {
@@ -54,10 +70,12 @@ export class QueryWatch implements Disposable {
         const result = await query.read(context, index);
         const isNew = !deepEqual(result.value, this.#result?.value);
         const hasRecovered = this.error !== undefined;
+        const hasNewVersion = result.version !== this.#result?.version;
         this.#result = result;
         this.error = undefined;
         if (isNew) this.#decoded = undefined;
         if (isNew || hasRecovered) onChange();
+        else if (hasNewVersion) onVersions();
         const pauseMs = query.pollMs ?? (result.index === index ? UNCHANGED_DELAY_MS : 0);
         if (pauseMs > 0) await sleepUnlessAborted(pauseMs, signal);
       } catch (error) {

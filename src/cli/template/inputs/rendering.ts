@@ -1,5 +1,7 @@
 import { isTransient } from "../../../api/client/index.ts";
-import type { KeySelection, KeySnapshot } from "../../../api/mirror/index.ts";
+import { type KeySelection, type KeySnapshot, toReadProblem } from "../../../api/mirror/index.ts";
+import type { ConsumerProblem } from "../../../lib/util/consumers.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
 import { type KeySource, listSelectionNames } from "./key-source.ts";
 import { createPrefixAccessQuery, type Query } from "./queries.ts";
@@ -11,7 +13,19 @@ const MAX_KEY_NAMES = 16_384;
 /** Why a rendering must not be used. `waiting` passes without an operator, and `failed` may not. */
 export type Obstacle =
   | { readonly kind: "loading" }
-  | { readonly kind: "waiting" | "failed"; readonly message: string };
+  | {
+      readonly kind: "waiting" | "failed";
+      readonly message: string;
+      /** The cause to report to the agent. An outage has none, because `status` shows it. */
+      readonly cause: ProblemCause | undefined;
+    };
+
+type ProblemCause = ConsumerProblem["Cause"];
+
+export function toObstacleProblem(obstacle: Obstacle | undefined): ConsumerProblem | undefined {
+  if (obstacle === undefined || obstacle.kind === "loading") return undefined;
+  return obstacle.cause && { Cause: obstacle.cause, Message: obstacle.message };
+}
 
 /** The keys that a rendering has read in one datacenter, before and after its first obstacle. */
 interface KeyUsage {
@@ -73,11 +87,11 @@ export class Rendering {
 
   /** Records that the templates need something that does not exist. */
   waitFor(subject: string): void {
-    this.obstacle ??= { kind: "waiting", message: `Waiting for ${subject}` };
+    this.obstacle ??= { kind: "waiting", message: `Waiting for ${subject}`, cause: "invalid" };
   }
 
   fail(message: string): void {
-    this.obstacle ??= { kind: "failed", message };
+    this.obstacle ??= { kind: "failed", message, cause: "invalid" };
   }
 
   #recordState(subject: string, hasValue: boolean, error: Error | undefined): void {
@@ -85,6 +99,7 @@ export class Rendering {
       this.obstacle ??= {
         kind: isTransient(error) ? "waiting" : "failed",
         message: `Failed to read ${subject}: ${this.#describeError(error)}`,
+        cause: getReadFailureCause(error),
       };
     if (!hasValue) this.obstacle ??= { kind: "loading" };
   }
@@ -97,8 +112,12 @@ export class Rendering {
   /** Ends the execution. The limit replaces an earlier obstacle, because loading would not help. */
   #refuse(limit: string): never {
     const message = `The templates exceed the limit of ${limit}`;
-    this.obstacle = { kind: "failed", message };
+    this.obstacle = { kind: "failed", message, cause: "invalid" };
     this.isOverLimit = true;
     throw new Error(message);
   }
+}
+
+function getReadFailureCause(error: Error): ProblemCause | undefined {
+  return error instanceof KvorumError ? toReadProblem(error)?.Cause : "invalid";
 }

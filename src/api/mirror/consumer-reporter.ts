@@ -13,7 +13,14 @@ import {
 import { JsonSyntaxError } from "../../lib/util/encoding/json-parse.ts";
 import { ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
 import { asJsonObject } from "../../lib/util/json.ts";
-import { type Client, isRefusal, isTransient, sleepUnlessAborted } from "../client/index.ts";
+import {
+  type Client,
+  isHiddenResult,
+  isRefusal,
+  isTransient,
+  StatusError,
+  sleepUnlessAborted,
+} from "../client/index.ts";
 import { RETRY_DELAY_MS } from "./retry.ts";
 
 /** Stands for data whose index is not known, such as a saved copy. No stored version is that old. */
@@ -58,10 +65,8 @@ export function listConsumerInputs(
 export function toReadProblem(error: KvorumError | undefined): ConsumerProblem | undefined {
   if (error?.code === "config") return { Cause: "invalid", Message: error.message };
   if (error === undefined || isTransient(error)) return undefined;
-  return {
-    Cause: error.code === "permission-denied" ? "denied" : "invalid",
-    Message: error.message,
-  };
+  const isDenied = error instanceof StatusError ? error.status === 403 : isHiddenResult(error);
+  return { Cause: isDenied ? "denied" : "invalid", Message: error.message };
 }
 
 /**

@@ -22,7 +22,7 @@ export function prepareEnvJob(invocation: EnvInvocation): Job {
     buildEnvironment: (variables) =>
       applyEnvironmentRules(rules, { ...own, ...Object.fromEntries(variables) }),
   };
-  return { words, run: flags.has("from") ? prepareLayers(context) : prepareKeys(context) };
+  return { words, ...(flags.has("from") ? prepareLayers(context) : prepareKeys(context)) };
 }
 
 /** `-exec` wins over the arguments, and those win over a configuration file. */

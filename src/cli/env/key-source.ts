@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { ConsumerReporter, type ConsumerStatus } from "../../api/mirror/index.ts";
 import { realClock } from "../../lib/platform/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
+import { checkReadable } from "../template/inputs/check-readable.ts";
 import { TemplateInputs } from "../template/inputs/inputs.ts";
 import type { SharedQueryContext } from "../template/inputs/queries.ts";
 import { type Obstacle, toObstacleProblem } from "../template/inputs/rendering.ts";
@@ -28,7 +29,7 @@ type Reading = { readonly versions: Versions } & (
 );
 
 /** Throws `BadRequestError` if the options or the settings are invalid. */
-export function prepareKeys(context: SourceContext): Job["run"] {
+export function prepareKeys(context: SourceContext): Omit<Job, "words"> {
   const { flags, settings, rules, buildEnvironment, rollout, log } = context;
   const sources = parseSources(flags, settings, context.env);
   if (sources.length === 0)
@@ -44,7 +45,14 @@ export function prepareKeys(context: SourceContext): Job["run"] {
       flags.strings("allow").includes(name) || !rules.isPassed(name) || name in rules.custom,
   };
   const { minMs: waitMs = 0, maxMs: maxWaitMs } = settings.getWait("wait") ?? {};
-  return async (client, program) => {
+  const check: Job["check"] = (client, signal) =>
+    checkReadable(
+      { client, allowsIncomplete: flags.bool("allow-incomplete") },
+      sources.map(({ subject }) => subject),
+      (rendering) => void readVariables(sources, naming, rendering),
+      signal,
+    );
+  const run: Job["run"] = async (client, program) => {
     const trialOptions = { program, buildEnvironment, waitMs, maxWaitMs, log };
     let last: Reading | undefined;
     const getStatus = (): ConsumerStatus => {
@@ -84,6 +92,7 @@ export function prepareKeys(context: SourceContext): Job["run"] {
     }
     return (await exitCode) ?? program.stopExitCode;
   };
+  return { check, run };
 }
 
 function listNotes(reading: Reading, isRunning: boolean): readonly string[] {

@@ -22,7 +22,7 @@ import { buildVariables, type NamingOptions } from "./variables.ts";
 const DEFAULT_WAIT_MS = 1_000;
 
 /** Throws `BadRequestError` if the options are invalid. */
-export function prepareLayers(context: SourceContext): Job["run"] {
+export function prepareLayers(context: SourceContext): Omit<Job, "words"> {
   const { flags, settings, inherited, buildEnvironment, rollout, log } = context;
   if (settings.get("upcase") === false || settings.get("sanitize") === false)
     throw new BadRequestError("With -from, names are always sanitized and in upper case");
@@ -34,7 +34,11 @@ export function prepareLayers(context: SourceContext): Job["run"] {
   const naming = parseNaming(flags, inherited);
   const layers = parseLayers(flags.strings("from"), parseListStyle(flags));
   const wait = settings.getWait("wait");
-  return async (client, program) => {
+  const check: Job["check"] = async (client, signal) => {
+    const options = { ...readIncompleteOptions(flags), signal };
+    await using _ = await mirrorLayers(client, layers, (it) => buildVariables(it, naming), options);
+  };
+  const run: Job["run"] = async (client, program) => {
     await using saves = new DeferredSaves();
     const isOnce = settings.get("once") === true;
     let reporter: ConsumerReporter | undefined;
@@ -89,6 +93,7 @@ export function prepareLayers(context: SourceContext): Job["run"] {
       throw new KvorumError(error.code, client.describeError(error), { cause: error });
     }
   };
+  return { check, run };
 }
 
 function parseNaming(flags: FlagSet, inherited: Environment): NamingOptions {

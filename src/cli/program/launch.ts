@@ -1,3 +1,4 @@
+import { constants } from "node:os";
 import type { Environment } from "../../api/client/index.ts";
 import {
   encodeEnvironment,
@@ -22,6 +23,8 @@ interface LaunchRequest {
   readonly input: "inherit" | "none";
   /** The mark of the program's process tree. */
   readonly mark: number;
+  /** A signal that gets its default action, even if this process has inherited it as ignored. */
+  readonly restoredSignal?: NodeJS.Signals | undefined;
 }
 
 export interface LaunchedProgram {
@@ -58,9 +61,12 @@ export function launchProgram(
 
 function startNatively(
   calls: NativeCalls,
-  { words, env, input, mark }: LaunchRequest,
+  { words, env, input, mark, restoredSignal }: LaunchRequest,
 ): Omit<LaunchedProgram, "kill"> {
-  const inherited = getInheritedState();
+  const state = getInheritedState();
+  const restored = restoredSignal && constants.signals[restoredSignal];
+  const ignoredSignals = state.ignoredSignals.filter((signal) => signal !== restored);
+  const inherited = { ...state, ignoredSignals };
   const spawned = spawnWithInheritedState(calls, {
     argv: words.map((word) => inherited.rawArguments.get(word) ?? Buffer.from(word)),
     variables: encodeEnvironment(env),

@@ -9,6 +9,7 @@ import {
   readSystemClockMs,
   realClock,
   SystemRandom,
+  sendSignal,
   Watchdog,
 } from "../../lib/platform/index.ts";
 import { type ChildProcessResult, SIGNAL_EXIT_BASE } from "../child.ts";
@@ -30,6 +31,10 @@ export interface ProgramOptions {
   readonly killTimeoutMs: number;
   /** Makes `refresh` send this signal in place of a restart. */
   readonly reloadSignal?: NodeJS.Signals | undefined;
+  /** Sends forwarded signals and `reloadSignal` to the descendants too, as to a process group. */
+  readonly signalsDescendants?: boolean | undefined;
+  /** Lets the program receive `killSignal`, even if this process was started with it ignored. */
+  readonly restoresKillSignal?: boolean | undefined;
   /** Makes `refresh` wait for a random time of up to this length. */
   readonly splayMs?: number | undefined;
   /** Signals that are not forwarded, but have the effect of `stop`. */
@@ -100,6 +105,10 @@ export class SupervisedProgram implements Disposable {
     return hasEnded || stopping !== undefined || this.stopped.aborted;
   }
 
+  get isRunning(): boolean {
+    return this.#instance !== undefined;
+  }
+
   /** The signal that `refresh` sends, or `undefined` if it restarts the program. */
   get reloadSignal(): NodeJS.Signals | undefined {
     return this.#options.reloadSignal;
@@ -134,7 +143,8 @@ export class SupervisedProgram implements Disposable {
       const exitCode = this.#stopExitCode;
       return { kind: "not-started", reason: "interrupted", exitCode, isRestartDue: false };
     }
-    const child = launchProgram(calls, { words, env, input, mark: tree.mark });
+    const restoredSignal = this.#options.restoresKillSignal ? this.#killSignal : undefined;
+    const child = launchProgram(calls, { words, env, input, mark: tree.mark, restoredSignal });
     if (child.pid !== undefined) tree.add(child.pid);
     watchdog.updateTree();
     if (this.#deadline !== undefined) watchdog.setDeadline(this.#deadline);
@@ -154,7 +164,7 @@ export class SupervisedProgram implements Disposable {
       this.#splay = undefined;
       if (this.isStopping) return;
       if (reloadSignal === undefined) this.#stopTree(instance);
-      else instance.child.kill(reloadSignal);
+      else void this.#send(instance, reloadSignal, false);
     };
     if (splayMs < 1) apply();
     else this.#splay = realClock.after(new SystemRandom().int(Math.floor(splayMs)), apply);
@@ -230,8 +240,22 @@ export class SupervisedProgram implements Disposable {
       if (isFinal && isBroadcast) await instance.tree.recordGroupSignal(signal);
       else if (isFinal) await instance.tree.scan();
       if (isStopSignal) this.#stopTree(instance);
-      else if (!isBroadcast || (await hasLeftProcessGroup(pid))) instance.child.kill(signal);
+      else if (!isBroadcast || (await hasLeftProcessGroup(pid)))
+        await this.#send(instance, signal, isFinal);
     };
+  }
+
+  async #send(
+    { child, tree }: Instance,
+    signal: number | NodeJS.Signals,
+    isExitRequest: boolean,
+  ): Promise<void> {
+    const members = this.#options.signalsDescendants ? await tree.listInOwnGroup() : [];
+    child.kill(signal);
+    for (const pid of members.filter((member) => member !== child.pid)) {
+      sendSignal(pid, signal);
+      if (isExitRequest) tree.recordExitRequest(pid);
+    }
   }
 
   #stopTree(instance: Instance): void {

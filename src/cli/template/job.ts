@@ -1,5 +1,6 @@
 // Connects the runner to the signals, the program of `-exec`, and systemd.
 import { ConsumerReporter } from "../../api/mirror/index.ts";
+import { realClock } from "../../lib/platform/index.ts";
 import { TemplateError } from "../../lib/template/errors.ts";
 import type { Template } from "../../lib/template/syntax.ts";
 import { getErrorMessage, wrapError } from "../../lib/util/errors.ts";
@@ -11,9 +12,11 @@ import { SystemdNotifier } from "../systemd.ts";
 import type { Job } from "../tool-config/session.ts";
 import type { Settings } from "../tool-config/settings.ts";
 import type { ToolProgram } from "../tool-config/tool-program.ts";
+import { checkReadable } from "./inputs/check-readable.ts";
+import type { Rendering } from "./inputs/rendering.ts";
 import { parseTemplateOptions, type TemplateOptions, type TemplateSpec } from "./options.ts";
 import { type LogLevel, TemplateRunner } from "./runner.ts";
-import { loadTemplate } from "./source.ts";
+import { loadTemplate, renderTemplate } from "./source.ts";
 
 interface LoadedTemplates {
   readonly options: TemplateOptions;
@@ -36,6 +39,20 @@ export async function prepareTemplateJob(
   for (const specs of options.groups) groups.push(await loadGroup(specs));
   return {
     words: options.program?.words ?? [],
+    check(client, signal) {
+      const templates = groups.flatMap((group) => [...group.values()]);
+      const context = { env: options.env, timeMs: realClock.wall() };
+      const render = (rendering: Rendering): void => {
+        for (const template of templates) renderTemplate(template, rendering, context);
+      };
+      const texts = templates.map(({ text }) => text);
+      return checkReadable(
+        { client, allowsIncomplete: options.allowsIncomplete },
+        texts,
+        render,
+        signal,
+      );
+    },
     run: (client, program) => runTemplates({ options, groups, terminal }, client, program),
   };
 }

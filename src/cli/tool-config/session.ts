@@ -1,5 +1,7 @@
 // The life cycle that `kvorum template` and `kvorum env` share: settings, signals and exit codes.
 import { limitConnections } from "../../api/client/index.ts";
+import { createTimeoutSignal } from "../../lib/platform/index.ts";
+import { combineSignals } from "../../lib/util/async/abort.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { KVORUM_VERSION } from "../../model/index.ts";
 import type { AdvisingClient } from "../advising-client.ts";
@@ -15,10 +17,14 @@ import type { Tool } from "./table.ts";
 import { TOOL_EXIT_CODES, ToolProgram } from "./tool-program.ts";
 import { NO_SIGNAL } from "./values.ts";
 
+const CHECK_TIMEOUT_MS = 10_000;
+
 /** The work that one version of the settings describes. */
 export interface Job {
   /** The program to supervise, which has no words if there is none. */
   readonly words: readonly string[];
+  /** Rejects with an operational error if the program could not start now. Changes nothing. */
+  check(client: AdvisingClient, signal: AbortSignal): Promise<void>;
   /** Returns the exit code, at the latest when the program has been stopped. */
   run(client: AdvisingClient, program: ToolProgram): Promise<number>;
 }
@@ -90,6 +96,8 @@ async function runSetup(setup: Setup, invocation: ToolInvocation): Promise<Setup
   const reload = async (): Promise<void> => {
     try {
       const loaded = await loadSetup(invocation);
+      // A program that runs must not be stopped for one that cannot start.
+      if (program.isRunning) await checkSetup(loaded, program.stopped);
       next?.client[Symbol.dispose]();
       next = loaded;
       program.stopForReload();
@@ -110,6 +118,15 @@ async function runSetup(setup: Setup, invocation: ToolInvocation): Promise<Setup
   if (isReplaced && program.isReloading && next !== undefined) return next;
   next?.client[Symbol.dispose]();
   return program.killExitCode ?? code;
+}
+
+async function checkSetup({ job, client }: Setup, stopped: AbortSignal): Promise<void> {
+  try {
+    await job.check(client, combineSignals(stopped, createTimeoutSignal(CHECK_TIMEOUT_MS)));
+  } catch (error) {
+    client[Symbol.dispose]();
+    throw error;
+  }
 }
 
 async function runJob({ settings, job, client }: Setup, program: ToolProgram): Promise<number> {

@@ -46,6 +46,10 @@ export class ToolProgram extends SupervisedProgram {
       killTimeoutMs: settings.get("exec.kill_timeout") ?? DEFAULT_KILL_TIMEOUT_MS,
       // A signal cannot change the variables of a running program.
       reloadSignal: tool === "env" ? undefined : toSignal(settings.get("exec.reload_signal")),
+      // Both tools give a shell command a process group, and signal that.
+      signalsDescendants: actsAsTool && words[0] === "/bin/sh" && words[1] === "-c",
+      // A shell starts a background command with SIGINT ignored, which is their default.
+      restoresKillSignal: actsAsTool,
       splayMs: settings.get("exec.splay"),
       stopSignals: actsAsTool && isCatchable(killSignal) ? [killSignal] : [],
       signalHandlers,

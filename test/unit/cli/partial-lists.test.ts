@@ -104,6 +104,14 @@ describe("readers that pass a list on [slow]", () => {
     });
   }
 
+  it("does not count the hidden keys of a sibling whose name begins like the folder's", async () => {
+    await setRules(['key_prefix "cfg/" { policy = "read" }']);
+    for (const key of ["cfg/a", "cfg-staging/a"]) await root.kv.put(key, "1");
+    const template = toTemplateLine('{{ range ls "cfg" }}{{ .Key }}{{ end }}');
+    for (const line of [template, "env -once -prefix=cfg true"])
+      assert.equal((await run(line, token)).code, 0, line);
+  });
+
   it("keeps the settings once a key appears that the token cannot read", async () => {
     await setRules([...READ_ALL, 'key_prefix "later/admin/" { policy = "deny" }']);
     await root.kv.put("later/a", "1");

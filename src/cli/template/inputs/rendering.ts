@@ -80,8 +80,13 @@ export class Rendering {
       this.#refuse(`${MAX_KEY_NAMES} keys and prefixes`);
     const { snapshot, error } = this.#keySources.get(datacenter)?.lookUp(names) ?? {};
     this.#recordState("keys", snapshot !== undefined, error);
-    for (const prefix of selection.folders)
-      this.read(createPrefixAccessQuery(prefix, datacenter), () => true);
+    if (snapshot === undefined) return undefined;
+    for (const prefix of selection.folders) {
+      // `app` names the folder `app/` if that exists, so hidden keys in `app-staging/` do not count.
+      const isFolder = !prefix.endsWith("/") && snapshot.list(`${prefix}/`).length > 0;
+      const name = isFolder && prefix !== "" ? `${prefix}/` : prefix;
+      this.read(createPrefixAccessQuery(name, datacenter), () => true);
+    }
     return snapshot;
   }
 

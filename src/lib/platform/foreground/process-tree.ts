@@ -75,6 +75,18 @@ export class ProcessTree {
         this.#notified.add(pid);
   }
 
+  /** Lists the members that a signal to this process's group would reach. */
+  async listInOwnGroup(): Promise<readonly number[]> {
+    const running = await listRunning();
+    const ownGroup = running?.find(({ pid }) => pid === process.pid)?.group;
+    return this.#findMembers(running).flatMap(({ pid, group }) => (group === ownGroup ? pid : []));
+  }
+
+  /** Records that a member has been asked to exit, so that `stop` does not repeat the request. */
+  recordExitRequest(pid: number): void {
+    this.#notified.add(pid);
+  }
+
   /** Sends `signal` to all members, and SIGKILL after `graceMs`. Waits until all have exited. */
   async stop(signal: NodeJS.Signals, graceMs: number): Promise<void> {
     const killAt = performance.now() + graceMs;

@@ -12,15 +12,15 @@ for name in INT TERM; do trap "echo $name >> @DIR/events; exit 3" $name; done
 echo "start $1" >> @DIR/events
 while :; do sleep 0.05; done`;
 
-function start(t: TestContext, tool: string, config: string) {
+function start(t: TestContext, tool: string, config: string, preparation = ":") {
   let program: RunningProgram | undefined;
   t.after(() => program?.terminate());
   const site = new ToolSite(t, config);
   site.save("recorder", RECORDER);
   const args = site.listArguments(tool);
   program = new RunningProgram({
-    command: PROGRAM,
-    args,
+    command: "/bin/sh",
+    args: ["-c", `${preparation}; exec "$@"`, "sh", PROGRAM, ...args],
     logFile: site.path("log"),
     env: site.env,
   });
@@ -30,9 +30,13 @@ function start(t: TestContext, tool: string, config: string) {
 describe("the signals of consul-template and envconsul [slow]", () => {
   useAclAgent();
 
-  for (const [tool, source] of [
-    ["template", 'template { contents = "a" destination = "@DIR/out" }'],
-    ["env", 'prefix { path = "a" }'],
+  for (const [tool, source, unreadable] of [
+    [
+      "template",
+      'template { contents = "a" destination = "@DIR/out" }',
+      'template { contents = "{{ key `nowhere` }}" destination = "@DIR/out" }',
+    ],
+    ["env", 'prefix { path = "a" }', 'prefix { path = "a@nowhere" }'],
   ] as const)
     it(`${tool} reloads valid settings, forwards other signals, and stops on kill_signal`, async (t) => {
       const signals = 'pid_file = "@DIR/pid"\nkill_signal = "SIGUSR2"';
@@ -44,6 +48,9 @@ describe("the signals of consul-template and envconsul [slow]", () => {
       site.save("conf", "colour = 1");
       program.signal("SIGHUP");
       await until("the reload fails", () => /Failed to reload.*colour/.test(program.log()));
+      site.save("conf", formatConfig(2).replace(source, unreadable));
+      program.signal("SIGHUP");
+      await until("the keys are missed", () => /Failed to reload.*(nowhere|datacenter)/.test(program.log()));
       site.save("conf", formatConfig(2));
       program.signal("SIGHUP");
       await site.waitFor("start 1\nTERM\nstart 2\n", "events");
@@ -54,6 +61,29 @@ describe("the signals of consul-template and envconsul [slow]", () => {
       assert.equal(site.read("events"), "start 1\nTERM\nstart 2\nUSR1\nTERM\n");
       assert.equal(site.read("pid"), undefined);
     });
+
+  it("signals the program behind a start script, as a process group would", async (t) => {
+    await writeKeys({ wrapped: "1" });
+    const template = 'template { contents = "{{ key `wrapped` }}" destination = "@DIR/out" }';
+    const command = "sh -c 'trap : USR1; sh @DIR/recorder 1; exit'";
+    const exec = `exec { command = "${command}" reload_signal = "SIGUSR1" }`;
+    const { site, program } = start(t, "template", `${template}\n${exec}`);
+    await site.waitFor("start 1\n", "events");
+    await writeKeys({ wrapped: "2" });
+    await site.waitFor("start 1\nUSR1\n", "events");
+    program.signal("SIGTERM");
+    await program.exited;
+    assert.equal(site.read("events"), "start 1\nUSR1\nTERM\n");
+  });
+
+  it("lets the kill signal through, although a background job starts with it ignored", async (t) => {
+    await writeKeys({ "background/a": "1" });
+    const config = 'prefix { path = "background" }\nexec { command = "sh @DIR/recorder $a" }';
+    const { site } = start(t, "env", config, "trap '' INT");
+    await site.waitFor("start 1\n", "events");
+    await writeKeys({ "background/a": "2" });
+    await site.waitFor("start 1\nINT\nstart 2\n", "events");
+  });
 
   it("sends exec.reload_signal past the shell, and exits with the program on SIGTERM", async (t) => {
     await writeKeys({ reloaded: "1" });

@@ -6,7 +6,7 @@ import {
 } from "../../api/mirror/index.ts";
 import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
-import type { RolloutState } from "../../lib/util/consumers.ts";
+import type { ConsumerProblem, RolloutState } from "../../lib/util/consumers.ts";
 import type { ProgramExit, SupervisedProgram } from "../program/supervised-program.ts";
 import { ProgramTrial, type TrialRules } from "./program-trial.ts";
 import { listChangedNames, type Variables } from "./variables.ts";
@@ -17,9 +17,15 @@ const MAX_WAIT_PERIODS = 4;
 const FIRST_TURN_WAIT_MS = 2_000;
 /** The first copy replaces nothing, so it need not wait for the whole trial. */
 const FIRST_SAVE_MS = 5_000;
+/** How long a program that does not exit keeps its turn. Even SIGKILL can fail to end it. */
+const EXIT_TIMEOUT_MS = 300_000;
 const MIN_RETRY_MS = 60_000;
 const MAX_RETRY_MS = 3_600_000;
 const MAX_LOGGED_NAMES = 10;
+const STUCK_PROBLEM: ConsumerProblem = {
+  Cause: "reload",
+  Message: `The program has not exited ${EXIT_TIMEOUT_MS / 1_000} s after it was told to`,
+};
 
 export interface ProgramSettings {
   readonly variables: Variables;
@@ -53,9 +59,15 @@ interface Start {
   /** `turn` and `first` try settings. `saved` and `reverted` use settings that have worked. */
   readonly cause: "first" | "saved" | "turn" | "reverted";
   phase: RolloutState["Phase"];
-  /** Set once the program has been told to exit: for a turn, or for this failure. */
-  ending?: "turn" | { readonly failure: string };
+  /** Set once the program has been told to exit. */
+  ending?: Ending;
+  /** Set if it has not done so in time. */
+  isStuck?: boolean;
 }
+
+type Ending =
+  | { readonly kind: "turn"; readonly next: ProgramSettings }
+  | { readonly kind: "failure"; readonly reason: string };
 
 interface Rejection {
   readonly message: string;
@@ -76,6 +88,7 @@ export class SettingsTrial implements Disposable {
   #quietPeriod: { readonly timer: Disposable; readonly deadline: number } | undefined;
   /** Set while the first start waits for a turn, and aborted if it gets one. */
   #firstTurn: AbortController | undefined;
+  #exitDeadline: Disposable | undefined;
   #wantsTurn = false;
   #request = 0;
 
@@ -85,16 +98,18 @@ export class SettingsTrial implements Disposable {
 
   /** `seen` has the newest versions that were read, even if they are invalid. */
   getStatus(seen: readonly InputVersion[]): ConsumerStatus {
-    const { settings, phase = "starting", cause, ending } = this.#start ?? {};
+    const { settings, phase = "starting", cause, ending, isStuck } = this.#start ?? {};
     const { turns } = this.#options;
     const isUnfinished = phase === "starting" || phase === "trial";
-    const isTrying = ending === "turn" || (cause === "turn" && isUnfinished);
+    const isTrying = ending?.kind === "turn" || (cause === "turn" && isUnfinished);
+    const rejection: ConsumerProblem | undefined = this.#rejection && { Cause: "rejected", Message: this.#rejection.message };
+    const endingPhase = isStuck ? "unready" : "starting";
     return {
       Inputs: listConsumerInputs(settings?.versions ?? [], seen),
-      Problem: this.#rejection && { Cause: "rejected", Message: this.#rejection.message },
+      Problem: isStuck ? STUCK_PROBLEM : rejection,
       Rollout: turns && {
-        Phase: ending === undefined ? phase : "starting",
-        HasTurn: isTrying,
+        Phase: ending === undefined ? phase : endingPhase,
+        HasTurn: isTrying && !isStuck,
         WantsTurn: this.#wantsTurn,
         Request: this.#request,
         Batch: turns.batch,
@@ -124,6 +139,7 @@ export class SettingsTrial implements Disposable {
         using _trial = this.#startTrial(start);
         exit = await program.runOnce(buildEnvironment(start.settings.variables));
       }
+      this.#exitDeadline?.[Symbol.dispose]();
       const next = this.#chooseNextStart(start, exit);
       if (next === undefined) return exit.exitCode;
       start = next;
@@ -157,15 +173,26 @@ export class SettingsTrial implements Disposable {
     const names = formatNames(listChangedNames(start.settings.variables, this.#latest.variables));
     this.#options.log(`Restarting the program for a change of ${names}`);
     this.#rejection?.pause?.[Symbol.dispose]();
-    start.ending = "turn";
     this.#request++;
-    this.#options.program.refresh();
+    this.#endProgram(start, { kind: "turn", next: this.#latest });
     this.#review();
   }
 
   [Symbol.dispose](): void {
     this.#quietPeriod?.timer[Symbol.dispose]();
     this.#rejection?.pause?.[Symbol.dispose]();
+    this.#exitDeadline?.[Symbol.dispose]();
+  }
+
+  #endProgram(start: Start, ending: Ending): void {
+    const { program, clock, log } = this.#options;
+    start.ending = ending;
+    this.#exitDeadline = clock.after(EXIT_TIMEOUT_MS, () => {
+      log(STUCK_PROBLEM.Message);
+      start.isStuck = true;
+      this.#review();
+    });
+    program.refresh();
   }
 
   /** Instances that start together must not all try settings that none of them has run. */
@@ -190,17 +217,20 @@ export class SettingsTrial implements Disposable {
   /** Returns `undefined` if the command should end with its program. */
   #chooseNextStart(start: Start, exit: ProgramExit): Start | undefined {
     const { settings, fallback, cause, ending } = start;
-    const { program, log, onConfirmed } = this.#options;
+    const { program, turns, log, onConfirmed } = this.#options;
     const phase = "starting";
     if (program.stopped.aborted) return undefined;
-    if (exit.isRestartDue && typeof ending !== "object")
-      return { settings: this.#latest, fallback: fallback ?? settings, cause: "turn", phase };
-    if (exit.kind === "done" && typeof ending !== "object") {
+    const hasChange = differ(settings.variables, this.#latest.variables);
+    if (exit.isRestartDue && ending?.kind !== "failure") {
+      // A change that has arrived since the turn needs its own, or a whole batch would try it.
+      const next = turns && ending && hasChange ? ending.next : this.#latest;
+      return { settings: next, fallback: fallback ?? settings, cause: "turn", phase };
+    }
+    if (exit.kind === "done" && ending?.kind !== "failure") {
       onConfirmed(settings.variables);
       return undefined;
     }
-    const reason = typeof ending === "object" ? ending.failure : "reason" in exit && exit.reason;
-    const hasChange = differ(settings.variables, this.#latest.variables);
+    const reason = ending?.kind === "failure" ? ending.reason : "reason" in exit && exit.reason;
     if (cause === "saved" && start.phase !== "proved" && hasChange) {
       log(`The program failed with the saved settings (${reason}). Using the stored ones`);
       return { settings: this.#latest, fallback: undefined, cause: "first", phase };
@@ -236,10 +266,7 @@ export class SettingsTrial implements Disposable {
           // Nothing is known to work better, and the other instances must not wait for this one.
           this.#options.log(`The program is ${failure}`);
           start.phase = "unready";
-        } else {
-          start.ending = { failure };
-          program.refresh();
-        }
+        } else this.#endProgram(start, { kind: "failure", reason: failure });
         this.#review();
       },
     });

@@ -16,8 +16,8 @@ const CONSUMER_SILENCE_MS = 2.5 * CONSUMER_HEARTBEAT_MS;
 const REPORT_DELAY_MS = 20;
 const RETRY_DELAY_MS = 1_000;
 const REFUSED_RETRY_DELAY_MS = 30_000;
-/** With these errors, the leader would not give out turns however long a consumer waited. */
-const REFUSALS: readonly string[] = ["not-found", "permission-denied"];
+/** A restore or a rotation can leave the agent without a valid token for a while. */
+const DENIAL_GRACE_MS = 60_000;
 
 export interface ConsumerRegistryOptions {
   readonly nodeName: string;
@@ -52,7 +52,9 @@ export class ConsumerRegistry implements Disposable {
   #cancelPoll: (() => void) | undefined;
   #pauseMs = 0;
   #isReportDue = false;
+  /** Whether the leader would give out no turns, however long a consumer waited. */
   #isRefused = false;
+  #deniedSince: number | undefined;
   #isDisposed = false;
 
   constructor(options: ConsumerRegistryOptions) {
@@ -197,15 +199,19 @@ export class ConsumerRegistry implements Disposable {
         asPromise(() => backend.call("Consumers.Report", request, onCancel)).then(resolve, reject);
       });
       this.#isRefused = false;
+      this.#deniedSince = undefined;
       this.#pauseMs = REPORT_DELAY_MS;
     } catch (error) {
       if (error instanceof CancelledError) return;
-      this.#isRefused = error instanceof KvorumError && REFUSALS.includes(error.code);
+      const code = error instanceof KvorumError ? error.code : undefined;
+      const now = platform.clock.now();
+      this.#deniedSince = code === "permission-denied" ? (this.#deniedSince ?? now) : undefined;
+      this.#isRefused = code === "not-found" || now - (this.#deniedSince ?? now) >= DENIAL_GRACE_MS;
       this.#turns = [];
       const delayMs = this.#isRefused ? REFUSED_RETRY_DELAY_MS : RETRY_DELAY_MS;
       this.#pauseMs = delayMs + platform.random.int(delayMs);
       // A leader of the previous release lacks the method, which is no fault.
-      if (!(error instanceof KvorumError && error.code === "not-found")) throw error;
+      if (code !== "not-found") throw error;
     } finally {
       this.#cancelPoll = undefined;
       for (const [id, { wake }] of this.#consumers) if (this.hasTurn(id)) wake?.();

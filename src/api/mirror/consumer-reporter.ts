@@ -83,6 +83,8 @@ export class ConsumerReporter implements AsyncDisposable {
   #sequence = 0;
   /** Whether the agent may know this consumer. */
   #isListed = false;
+  /** Whether the agent has ever taken a report, so that a denial concerns only the token. */
+  #wasAccepted = false;
 
   constructor(client: Client, options: ReporterOptions) {
     this.#client = client;
@@ -139,9 +141,12 @@ export class ConsumerReporter implements AsyncDisposable {
     try {
       const { HasTurn } = asJsonObject(await this.#client.json("PUT", this.#path, options));
       if (HasTurn === undefined) throw new JsonSyntaxError("The response is not an agent's");
+      this.#wasAccepted = true;
       if (HasTurn === true && Rollout !== undefined) onTurn?.(Rollout.Request);
       return awaitsTurn && HasTurn !== true ? 0 : CONSUMER_HEARTBEAT_MS;
     } catch (error) {
+      const isDenied = error instanceof StatusError && error.status === 403;
+      if (isDenied && this.#wasAccepted) return RETRY_DELAY_MS;
       if (isRefusal(error) || error instanceof JsonSyntaxError) {
         this.#isListed = wasListed;
         if (Rollout?.WantsTurn) onTurn?.(Rollout.Request);

@@ -11,6 +11,8 @@ export interface TrackedConsumer {
   run: string;
   report: ConsumerReport;
   isSilent: boolean;
+  /** Whether another node has reported it since, as after a change of its agent's name. */
+  hasMoved: boolean;
   /** The `Request` that it may use for a turn. */
   granted: number | undefined;
   /** The `Request` for which an operator has ordered a retry. */
@@ -71,9 +73,11 @@ function toParticipant(
 ): Participant | undefined {
   const { report, isSilent } = consumer;
   if (isSilent || report.Rollout === undefined) return undefined;
+  // A restore brings back an older index, which the version in use would seem to include.
+  const usesNewest = report.Inputs.every(({ InUse, Seen }) => InUse === Seen);
   return {
     rollout: report.Rollout,
-    isCurrent: isCurrent(report, readVersion),
+    isCurrent: usesNewest && isCurrent(report, readVersion),
     hasRejected: report.Problem?.Cause === "rejected",
     isRetryForced: isRetryForced(consumer),
     isGranted: isGranted(consumer),

@@ -24,7 +24,9 @@ export class ConsumerService {
   }
 
   start({ platform, state, members }: TermContext, term: Scope): void {
-    const isAlone = (): boolean => members.members().length <= 1;
+    // After its restart, a server knows its clients only from the catalog until they have rejoined.
+    const isAlone = (): boolean =>
+      members.members().length <= 1 && state.catalog.nodes({}).value.length <= 1;
     this.#tracker = term.use(new ConsumerTracker({ clock: platform.clock, state, isAlone }));
     term.defer(() => {
       this.#tracker = undefined;

@@ -51,6 +51,8 @@ export class ConsumerTracker implements Disposable {
   readonly #options: TrackerOptions;
   readonly #startedAt: number;
   readonly #agents = new Map<string, ReportingAgent>();
+  /** The entry of each consumer at the node that was the last to begin reporting it. */
+  readonly #byId = new Map<string, TrackedConsumer>();
   readonly #groups = new Map<string, RolloutGroup>();
   readonly #changedGroups = new Set<RolloutGroup>();
   #inputCount = 0;
@@ -164,13 +166,19 @@ export class ConsumerTracker implements Disposable {
     if (known !== undefined && getGroupKey(known.report) !== key) this.#remove(agent, known);
     let consumer = agent.consumers.get(id);
     if (consumer === undefined) {
-      consumer = { id, node, run, report, isSilent, granted: undefined, forced: undefined };
+      const turn = { granted: undefined, forced: undefined };
+      consumer = { id, node, run, report, isSilent, hasMoved: false, ...turn };
+      const previous = this.#byId.get(id);
+      if (previous !== undefined && !isSilent)
+        Object.assign(previous, { isSilent: true, hasMoved: true, granted: undefined });
+      this.#byId.set(id, consumer);
       agent.consumers.set(id, consumer);
       this.#inputCount += countInputs([consumer]);
     }
     Object.assign(consumer, { run, report, isSilent });
     // A turn that was given to a silent consumer has passed to another one.
     if (isSilent) consumer.granted = undefined;
+    else consumer.hasMoved = false;
     if (report.Rollout === undefined) return;
     const group = this.#groups.get(key) ?? new RolloutGroup();
     this.#groups.set(key, group);
@@ -180,6 +188,7 @@ export class ConsumerTracker implements Disposable {
 
   #remove(agent: ReportingAgent, consumer: TrackedConsumer): void {
     agent.consumers.delete(consumer.id);
+    if (this.#byId.get(consumer.id) === consumer) this.#byId.delete(consumer.id);
     this.#inputCount -= countInputs([consumer]);
     const key = getGroupKey(consumer.report);
     const group = this.#groups.get(key);
@@ -189,7 +198,9 @@ export class ConsumerTracker implements Disposable {
   }
 
   #select(subject: ConsumerSubject | undefined): readonly TrackedConsumer[] {
-    const all = [...this.#agents.values()].flatMap(({ consumers }) => [...consumers.values()]);
+    const all = [...this.#agents.values()].flatMap(({ consumers }) =>
+      [...consumers.values()].filter(({ hasMoved }) => !hasMoved),
+    );
     if (subject === undefined) return all;
     return all.filter(({ report }) => report.Inputs.some((it) => doSubjectsOverlap(it, subject)));
   }

@@ -42,7 +42,11 @@ export function chooseTurns<P extends Participant>(group: readonly P[], isHeld: 
   const busyCount = group.filter(isBusy).length;
   // An instance that holds a turn uses it for a further change too.
   const holders = busyCount <= limit ? candidates.filter(isBusy) : [];
-  const others = candidates.filter((candidate) => !isBusy(candidate));
+  // An instance that is not ready goes first, because its restart takes no further one down.
+  const isStarting = ({ rollout }: P): number => Number(rollout.Phase === "starting");
+  const others = candidates
+    .filter((candidate) => !isBusy(candidate))
+    .sort((a, b) => isStarting(b) - isStarting(a));
   return [...holders, ...others.slice(0, Math.max(0, limit - busyCount))];
 }
 

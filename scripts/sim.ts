@@ -4,6 +4,7 @@ import { ExemptionTotals } from "../test/sim/exemption-totals.ts";
 import { type FailedRow, formatRow, planTable, runChain } from "../test/sim/promise-table.ts";
 import { replayCommand, runSeed, type SeedRun, WORLD_KINDS } from "../test/sim/run-seed.ts";
 import { shrinkRun } from "../test/sim/shrink.ts";
+import type { ChainRun } from "../test/sim/world/promises/walk.ts";
 
 const USAGE = `npm run sim -- [OPTIONS]
 Runs simulated clusters. A failure prints the command that replays it. Ctrl+C ends the run
@@ -28,6 +29,7 @@ With --world promises, it checks every promise against every ordered pair of eve
   --kind A,B               Only in these kinds of cluster; an unknown name lists them
   --events A,B             Only this chain of events; an unknown name lists them
   --promise REGEXP         Only the promises with a matching name
+  --rollouts               Only the chains for the promises of rollouts
   --sample                 Only a sample that has every event and kind`;
 
 const COVERED_DIRECTORIES = [
@@ -55,6 +57,7 @@ const { values } = parseArgs({
     kind: { type: "string" },
     events: { type: "string" },
     promise: { type: "string" },
+    rollouts: { type: "boolean" },
     sample: { type: "boolean", default: false },
     uncovered: { type: "string" },
     coverage: { type: "boolean", default: false },
@@ -111,10 +114,16 @@ async function runTable(): Promise<void> {
   const seed = readNumber("seed") ?? 1;
   const keepsGoing = values["keep-going"];
   const coverage = values.sample ? "sample" : "all";
-  const planned = await planTable({ seed, coverage, kinds: parseList(values.kind) });
+  const planned = await planTable({
+    seed,
+    coverage,
+    kinds: parseList(values.kind),
+    hasOnlyRollouts: values.rollouts,
+  });
   const events = parseList(values.events);
   const kinds = [...new Set(planned.map(({ kind }) => kind))];
-  const runs = events === undefined ? planned : kinds.map((kind) => ({ seed, kind, events }));
+  const runs: readonly ChainRun[] =
+    events === undefined ? planned : kinds.map((kind) => ({ seed, kind, events }));
   const onLine = values.trace ? (line: string) => console.log(line) : undefined;
   const totals = { runs: 0, events: 0, failed: 0 };
   let isInterrupted = false;
@@ -127,7 +136,8 @@ async function runTable(): Promise<void> {
       const text = keepsGoing ? row.text.replace(/\s+/g, " ").slice(0, 360) : row.text;
       console.log(formatRow({ ...row, text }));
     };
-    await runChain({ ...run, keepsGoing, promises: values.promise }, onFailure, onLine);
+    const promises = values.promise ?? run.promises;
+    await runChain({ ...run, keepsGoing, promises }, onFailure, onLine);
     totals.runs++;
     totals.events += run.events.length;
     if (runs.length > 1)

@@ -5,6 +5,8 @@ export interface TableOptions {
   readonly seed: number;
   /** `all` covers every ordered pair of events, and `sample` each event in two kinds. */
   readonly coverage: "all" | "sample";
+  /** Plans only the chains for the promises of rollouts, which `all` includes. */
+  readonly hasOnlyRollouts?: boolean | undefined;
   /** By default, all kinds of cluster. */
   readonly kinds?: readonly string[] | undefined;
 }
@@ -20,12 +22,16 @@ export interface FailedRow {
 }
 
 /** Returns the runs of the table. Each has its own seed. */
-export function planTable({ seed, coverage, kinds }: TableOptions): Promise<readonly ChainRun[]> {
+export function planTable(options: TableOptions): Promise<readonly ChainRun[]> {
+  const { seed, coverage, kinds, hasOnlyRollouts } = options;
   return runInSandbox({ seed, reusesModules: true }, async (modules) => {
     const sample = modules.planSample(seed);
     return (kinds?.map(modules.getKind) ?? modules.KINDS).flatMap((kind) => {
       const sampled = sample.filter((chain) => chain.kind === kind.name);
-      const chains = coverage === "all" ? modules.planAllPairs(kind, seed) : sampled;
+      const rollouts = modules.planRollouts(kind, seed);
+      const usual =
+        coverage === "all" ? [...modules.planAllPairs(kind, seed), ...rollouts] : sampled;
+      const chains = hasOnlyRollouts ? rollouts : usual;
       return chains.map((chain, at) => ({ ...chain, seed: seed + at }));
     });
   });

@@ -102,7 +102,10 @@ export class SettingsTrial implements Disposable {
     const { turns } = this.#options;
     const isUnfinished = phase === "starting" || phase === "trial";
     const isTrying = ending?.kind === "turn" || (cause === "turn" && isUnfinished);
-    const rejection: ConsumerProblem | undefined = this.#rejection && { Cause: "rejected", Message: this.#rejection.message };
+    const rejection: ConsumerProblem | undefined = this.#rejection && {
+      Cause: "rejected",
+      Message: this.#rejection.message,
+    };
     const endingPhase = isStuck ? "unready" : "starting";
     return {
       Inputs: listConsumerInputs(settings?.versions ?? [], seen),

@@ -68,6 +68,10 @@ export function createCrypto(random: ByteSource) {
   };
   return {
     randomBytes,
+    randomUUID: () =>
+      randomBytes(16)
+        .toString("hex")
+        .replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-"),
     randomFillSync: (target: Uint8Array) => target.set(random.bytes(target.length)),
     scrypt: (
       secret: string,

@@ -20,8 +20,10 @@ describe("a sample of the table of promises", () => {
     });
 
   it("has confirmed every promise", () =>
-    runInSandbox({ seed: SEED, reusesModules: true }, async ({ PROMISES }) => {
-      const unconfirmed = PROMISES.map(({ name }) => name).filter((name) => !confirmed.has(name));
+    runInSandbox({ seed: SEED, reusesModules: true }, async ({ selectPromises }) => {
+      const unconfirmed = selectPromises()
+        .map(({ name }) => name)
+        .filter((name) => !confirmed.has(name));
       assert.deepEqual(unconfirmed, []);
     }));
 });

@@ -11,6 +11,8 @@ export { recoverStoppedServer } from "../../../src/daemon/recovery/index.ts";
 /** @public */
 export { KvorumError } from "../../../src/lib/util/errors.ts";
 export { AclEnforcer } from "../../../src/server/access/access.ts";
+/** @public */
+export { ConsumerTracker } from "../../../src/server/consumers/tracker.ts";
 export { LockDelayTracker } from "../../../src/server/locks/lock-delays.ts";
 export { AnswerTracker } from "../../../src/server/reads/answer-tracker.ts";
 /** @public */
@@ -30,13 +32,15 @@ export { KubernetesClient } from "./kubernetes/client.ts";
 /** @public */
 export { chooseFeatures, createPlan, listChoices } from "./plan.ts";
 /** @public */
-export { planAllPairs, planSample } from "./promises/chains.ts";
+export { planAllPairs, planRollouts, planSample } from "./promises/chains.ts";
 /** @public */
 export { getKind, KINDS } from "./promises/kinds.ts";
 /** @public */
-export { PROMISES } from "./promises/promises.ts";
+export { selectPromises } from "./promises/promises.ts";
 /** @public */
 export { walkChain } from "./promises/walk.ts";
+/** @public */
+export { Fleet } from "./rollouts/fleet.ts";
 /** @public */
 export { damageLog, followAdvice, runRecover } from "./storage/recovery-operator.ts";
 /** @public */

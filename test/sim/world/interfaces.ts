@@ -48,6 +48,8 @@ export interface WorldPlan {
 export interface Chain {
   readonly kind: string;
   readonly events: readonly string[];
+  /** Only the promises whose names match this regular expression are made. */
+  readonly promises?: string | undefined;
 }
 
 /** Operations and invariants that plug into the world. `features.ts` lists them. */

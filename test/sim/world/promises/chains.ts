@@ -1,8 +1,9 @@
 // Plans the runs of the table. Each is a chain of events, whose neighbors are the pairs it covers.
 import { SimRandom } from "../../engine/random.ts";
 import type { Chain } from "../interfaces.ts";
+import { ROLLOUT_PATTERN } from "./decisions/rollouts.ts";
 import { DOWNGRADE, UPGRADE } from "./events/upgrades.ts";
-import { listEvents } from "./events.ts";
+import { listEvents, listLongOutages } from "./events.ts";
 import { type ClusterKind, INIT_KIND, KINDS, TLS_KIND } from "./kinds.ts";
 
 /** A longer chain saves setups, but takes longer to replay. */
@@ -21,6 +22,14 @@ export function planAllPairs(kind: ClusterKind, seed: number): readonly Chain[] 
     chains.push([event, DOWNGRADE, at(index + 1), UPGRADE, at(index + 2)]);
   chains.push([DOWNGRADE, DOWNGRADE, UPGRADE]);
   return chains.map((each) => ({ kind: kind.name, events: each }));
+}
+
+/** Returns chains in which the promises of rollouts undergo each event of a kind, in any order. */
+export function planRollouts(kind: ClusterKind, seed: number): readonly Chain[] {
+  const random = new SimRandom(seed, `rollouts of ${kind.name}`);
+  const outages = listLongOutages(kind).map(({ name }) => name);
+  const chains = [shuffle([...listRepeatable(kind), ...outages], random), [DOWNGRADE, UPGRADE]];
+  return chains.map((events) => ({ kind: kind.name, events, promises: ROLLOUT_PATTERN }));
 }
 
 /** Returns chains in which each event occurs in `init` or `tls`, and in one other kind. */

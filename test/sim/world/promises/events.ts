@@ -129,10 +129,22 @@ export const EVENTS: readonly ClusterEvent[] = [
   },
 ];
 
+/** These matter only to the timeouts of rollouts, so the other promises do not undergo them. */
+const LONG_OUTAGES: readonly ClusterEvent[] = [
+  { name: "leader-losses", appliesTo: hasPeers, perform: outages.loseLeader },
+  { name: "leader-freezes", appliesTo: hasPeers, perform: outages.freezeLeader },
+  { name: "long-partitions", appliesTo: hasPeers, perform: outages.isolateLeader },
+  { name: "early-revocations", appliesTo: hasOwnAgentTokens, perform: tokens.revokeAgentsEarly },
+];
+
 /** Returns the events of the table that can happen in a kind of cluster. */
 export function listEvents(kind: ClusterKind): readonly ClusterEvent[] {
   return EVENTS.filter(
     ({ appliesTo, unpairedBecause }) =>
       unpairedBecause === undefined && (appliesTo?.(kind) ?? true),
   );
+}
+
+export function listLongOutages(kind: ClusterKind): readonly ClusterEvent[] {
+  return LONG_OUTAGES.filter(({ appliesTo }) => appliesTo?.(kind) ?? true);
 }

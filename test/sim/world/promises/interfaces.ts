@@ -25,6 +25,8 @@ export interface PromiseDefinition<Cluster = never> {
   readonly appliesTo?: (kind: ClusterKind) => boolean;
   /** Returns false while the manual rules the decision out. It then follows a later event. */
   readonly canBeMade?: (site: Site) => boolean;
+  /** How long it may take to be confirmed after an event. The default is `PATIENCE_MS`. */
+  readonly patienceMs?: number;
   /**
    * Creates the state that precedes the decision, which the cluster's backup will contain. After an
    * ending, it runs again, and must use the same names. Without it, only events make the decision.
@@ -36,6 +38,8 @@ export interface PromiseDefinition<Cluster = never> {
 export interface Decision {
   /** Makes the decision. Before its first call, `probe` must find the promise broken. */
   decide?(): Promise<void>;
+  /** Starts work before each event, which then interrupts it at a random point. */
+  begin?(): Promise<void>;
   /** Asks an agent. Unless the cluster has settled, it may rely only on linearizable reads. */
   probe(agent: WorldAgent, isSettled: boolean): Promise<Finding>;
   /** Checks that the request of `probe` can have the other answer, so that no outage passes it. */

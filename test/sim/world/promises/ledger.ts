@@ -9,6 +9,8 @@ import { PATIENCE_MS, type Site } from "./site/site.ts";
 /** Each decision is polled at a random time in each period of an event. The periods grow. */
 const POLL_PERIOD_MS = { first: 700, growth: 4, max: 10_000 };
 const RETRY_MS = 500;
+/** The longest time between the work that decisions begin and the event that interrupts it. */
+const MAX_HEAD_START_MS = 20_000;
 const WATCH_RETRY_MS = 50;
 
 const countEnding = new Map(
@@ -84,6 +86,7 @@ export class Ledger {
 
   /** Runs an event, and polls all decisions meanwhile. */
   async pollDuring<T>(event: string, work: () => Promise<T>): Promise<T> {
+    await this.#beginWork();
     const polling = new AbortController();
     this.#event = event;
     if (!this.#site.hasCurrentFormat && mayInvoke(event, "previous format"))
@@ -169,6 +172,14 @@ export class Ledger {
     for (const entry of drafts.keys()) if (!entry.decision) this.#entries.delete(entry);
   }
 
+  async #beginWork(): Promise<void> {
+    const { world, random } = this.#site;
+    const begun = [...this.#entries].flatMap(({ decision }) => decision?.begin?.() ?? []);
+    if (begun.length === 0) return;
+    await Promise.all(begun);
+    await world.scheduler.sleep(random.between(0, MAX_HEAD_START_MS));
+  }
+
   /** Checks that the probe can fail, because it must do so before the decision. */
   async #expectUndecided(entry: Entry, draft: Decision | undefined): Promise<void> {
     if (draft?.decide === undefined) return;
@@ -182,7 +193,8 @@ export class Ledger {
   async #confirm(entry: Entry): Promise<void> {
     const site = this.#site;
     const { scheduler } = site.world;
-    const deadline = scheduler.now + PATIENCE_MS;
+    const { patienceMs = PATIENCE_MS } = entry.promise;
+    const deadline = scheduler.now + patienceMs;
     for (; entry.decision !== undefined; await scheduler.sleep(RETRY_MS)) {
       const agent = site.random.pick(site.running);
       const finding = await this.#ask(entry, async (decision) => {
@@ -191,7 +203,7 @@ export class Ledger {
       });
       if (finding === undefined) return void this.confirmed.add(entry.promise.name);
       site.trace(`not confirmed: ${describe(entry)}: ${finding.text}`);
-      if (scheduler.now > deadline) this.#report(entry, `for ${PATIENCE_MS} ms, ${finding.text}`);
+      if (scheduler.now > deadline) this.#report(entry, `for ${patienceMs} ms, ${finding.text}`);
     }
   }
 

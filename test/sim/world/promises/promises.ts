@@ -6,6 +6,7 @@ import * as maintenance from "./decisions/maintenance.ts";
 import * as objects from "./decisions/objects.ts";
 import * as restores from "./decisions/restores.ts";
 import { REVOCATIONS } from "./decisions/revocations.ts";
+import { ROLLOUTS } from "./decisions/rollouts.ts";
 import * as workloads from "./decisions/workloads.ts";
 import type { Commitment } from "./site/cluster.ts";
 
@@ -57,4 +58,12 @@ export const PROMISES: readonly Commitment[] = [
   lifetimes.KEY_EXPIRES,
   lifetimes.SESSION_EXPIRES,
   lifetimes.TOKEN_EXPIRES,
+  ...ROLLOUTS,
 ];
+
+/** Returns the promises whose names match a regular expression, or else all but the rollouts. */
+export function selectPromises(pattern?: string): readonly Commitment[] {
+  return PROMISES.filter((promise) =>
+    pattern === undefined ? !ROLLOUTS.includes(promise) : new RegExp(pattern).test(promise.name),
+  );
+}

@@ -5,17 +5,15 @@ import { AgentWorld, type Sandbox } from "../world.ts";
 import { MEMBERS_ADMITTED } from "./decisions/access.ts";
 import { REVOCATION_RECORDER } from "./decisions/revocations.ts";
 import { beginTrial, DOWNGRADE, UPGRADE } from "./events/upgrades.ts";
-import { listEvents } from "./events.ts";
+import { listEvents, listLongOutages } from "./events.ts";
 import type { Breach } from "./interfaces.ts";
 import { type ClusterKind, getKind } from "./kinds.ts";
-import { PROMISES } from "./promises.ts";
+import { selectPromises } from "./promises.ts";
 import type { ClusterEvent } from "./site/cluster.ts";
 import { OperatedCluster } from "./site/cluster.ts";
 
 export interface ChainRun extends Chain {
   readonly seed: number;
-  /** Only the promises whose names match this regular expression are made. */
-  readonly promises?: string | undefined;
   /** Whether the run continues after a broken promise, if the operator can make it again. */
   readonly keepsGoing?: boolean;
 }
@@ -35,7 +33,7 @@ export interface ChainResult {
 export async function walkChain(sandbox: Sandbox, run: ChainRun): Promise<ChainResult> {
   const kind = getKind(run.kind);
   const events = run.events.map((name) => getEvent(kind, name));
-  const promises = PROMISES.filter(({ name }) => new RegExp(run.promises ?? "").test(name));
+  const promises = selectPromises(run.promises);
   if (promises.length === 0) throw new Error(`No promise matches "${run.promises}"`);
   const world = createWorld(sandbox, run, kind);
   const cluster = new OperatedCluster(world, new SimRandom(run.seed, "operator"), kind, {
@@ -88,7 +86,7 @@ async function takeStep(cluster: OperatedCluster, event: ClusterEvent): Promise<
 }
 
 function getEvent(kind: ClusterKind, name: string): ClusterEvent {
-  const events = listEvents(kind);
+  const events = [...listEvents(kind), ...listLongOutages(kind)];
   const event = events.find((each) => each.name === name);
   if (event !== undefined) return event;
   throw new Error(`"${name}" is not one of ${events.map((each) => each.name).join(", ")}`);

@@ -7,6 +7,7 @@ import type { Site } from "../site/site.ts";
 
 const LOCK_REFUSAL_MS = 60_000;
 const PARTITION_MS = [1_500, 4_000] as const;
+const LONG_OUTAGE_MS = [20_000, 100_000] as const;
 /** The longest time for which a server is polled closely after a partition. */
 const CATCH_UP_MS = 300;
 
@@ -62,6 +63,32 @@ export async function partition({ site, ledger }: OperatedCluster): Promise<bool
   const [index, deadline] = [getIndex(world.leader()), scheduler.now + CATCH_UP_MS];
   const isDone = (): boolean => getIndex(server) >= index || scheduler.now > deadline;
   await ledger.pollClosely(STALE_READ_AGE, server, isDone);
+  return true;
+}
+
+/** Cuts the leader's power for a long time, so that its connections end without a reset. */
+export async function loseLeader({ site }: OperatedCluster): Promise<boolean> {
+  const leader = await waitForLeader(site);
+  leader.crash(true);
+  await site.world.scheduler.sleep(site.random.between(...LONG_OUTAGE_MS));
+  await site.start(leader);
+  return true;
+}
+
+export async function freezeLeader({ site }: OperatedCluster): Promise<boolean> {
+  const durationMs = site.random.between(...LONG_OUTAGE_MS);
+  site.world.pause(await waitForLeader(site), durationMs);
+  await site.world.scheduler.sleep(durationMs);
+  return true;
+}
+
+/** Cuts off the leader and the last client for a long time. */
+export async function isolateLeader({ site }: OperatedCluster): Promise<boolean> {
+  const { world, random } = site;
+  site.isolated = [await waitForLeader(site), ...site.runningClients.slice(-1)];
+  using _cut = world.partition(site.isolated, world.agents);
+  await world.scheduler.sleep(random.between(...LONG_OUTAGE_MS));
+  site.isolated = [];
   return true;
 }
 

@@ -5,6 +5,7 @@ import { restartAgent } from "./machines.ts";
 
 const DELIVERIES: readonly Delivery[] = ["set-agent-token", "reload"];
 const SHORT_LIFETIME = "8h";
+const LATE_DELIVERY_MS = [5_000, 20_000] as const;
 
 /** Replaces the tokens of the applications, of DNS and of the agents at the same time. */
 export async function rotateTokens(cluster: OperatedCluster): Promise<boolean> {
@@ -51,6 +52,20 @@ export async function rotateAgentToken({ site, tokens }: OperatedCluster): Promi
     tokens.ofAgents.set(agent, next);
     await tokens.deliver(agent, "agent", next, site.random.pick(DELIVERIES));
     await tokens.revoke(previous);
+  });
+  await Promise.all(rotations);
+  return true;
+}
+
+/** Revokes the tokens of agents, which get their successors only some seconds later. */
+export async function revokeAgentsEarly({ site, tokens }: OperatedCluster): Promise<boolean> {
+  const rotations = site.pickTargets().map(async (agent) => {
+    const previous = tokens.getAgentToken(agent);
+    const next = await tokens.clone(previous);
+    tokens.ofAgents.set(agent, next);
+    await tokens.revoke(previous);
+    await site.world.scheduler.sleep(site.random.between(...LATE_DELIVERY_MS));
+    await tokens.deliver(agent, "agent", next, site.random.pick(DELIVERIES));
   });
   await Promise.all(rotations);
   return true;

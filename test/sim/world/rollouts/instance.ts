@@ -140,7 +140,7 @@ export class Instance {
     const settings = await loadSettings("env", flags, {});
     const probe = async (): Promise<string | undefined> =>
       program.readySinceMs === undefined ? "it is starting" : undefined;
-    const run = prepareLayers({
+    const { run } = prepareLayers({
       flags,
       settings,
       env: {},

@@ -151,6 +151,11 @@ export function isHiddenResult(error: unknown): boolean {
   return error instanceof KvorumError && error.code === "permission-denied";
 }
 
+/** Reports whether ACLs have refused a request, or have hidden its result. */
+export function isDenial(error: unknown): boolean {
+  return error instanceof StatusError ? error.status === 403 : isHiddenResult(error);
+}
+
 /** Reports whether a retry would fail too. Status 501 (Not Implemented) is no outage. */
 export function isRefusal(error: unknown): boolean {
   return error instanceof StatusError && (error.status === 501 || !isTransient(error));

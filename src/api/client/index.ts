@@ -25,6 +25,7 @@ export {
   createHiddenPartError,
   findHiddenPart,
   type HiddenPart,
+  isDenial,
   isFilteredByAcls,
   isHiddenResult,
   isRefusal,

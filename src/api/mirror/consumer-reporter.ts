@@ -9,22 +9,20 @@ import {
   type ConsumerSubject,
   MAX_CONSUMER_INPUTS,
   MAX_CONSUMER_TEXT_LENGTH,
+  UNKNOWN_VERSION,
 } from "../../lib/util/consumers.ts";
 import { JsonSyntaxError } from "../../lib/util/encoding/json-parse.ts";
 import { ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
 import { asJsonObject } from "../../lib/util/json.ts";
 import {
   type Client,
-  isHiddenResult,
+  isDenial,
   isRefusal,
   isTransient,
-  StatusError,
   sleepUnlessAborted,
 } from "../client/index.ts";
 import { RETRY_DELAY_MS } from "./retry.ts";
 
-/** Stands for data whose index is not known, such as a saved copy. No stored version is that old. */
-export const UNKNOWN_VERSION = 1;
 /** Bounds the rate of reports while inputs change constantly. */
 const MIN_PAUSE_MS = 50;
 const REQUEST_TIMEOUT_MS = 2 * CONSUMER_HEARTBEAT_MS;
@@ -65,8 +63,7 @@ export function listConsumerInputs(
 export function toReadProblem(error: KvorumError | undefined): ConsumerProblem | undefined {
   if (error?.code === "config") return { Cause: "invalid", Message: error.message };
   if (error === undefined || isTransient(error)) return undefined;
-  const isDenied = error instanceof StatusError ? error.status === 403 : isHiddenResult(error);
-  return { Cause: isDenied ? "denied" : "invalid", Message: error.message };
+  return { Cause: isDenial(error) ? "denied" : "invalid", Message: error.message };
 }
 
 /**

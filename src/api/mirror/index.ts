@@ -15,7 +15,6 @@ export {
   type InputVersion,
   listConsumerInputs,
   toReadProblem,
-  UNKNOWN_VERSION,
 } from "./consumer-reporter.ts";
 export { type KeySelection, KeySnapshot } from "./key-snapshot.ts";
 export { type KeyView, watchKeys } from "./key-view.ts";

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { Timer } from "../../lib/platform/dial/index.ts";
 import { combineSignals } from "../../lib/util/async/abort.ts";
 import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
+import { UNKNOWN_VERSION } from "../../lib/util/consumers.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type CallOptions,
@@ -17,7 +18,7 @@ import {
   type KvPair,
 } from "../client/index.ts";
 import type { KeyChange } from "./changes.ts";
-import { type InputVersion, UNKNOWN_VERSION } from "./consumer-reporter.ts";
+import type { InputVersion } from "./consumer-reporter.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { type KeySelection, KeySnapshot } from "./key-snapshot.ts";
 import {

@@ -6,6 +6,8 @@ export const MAX_CONSUMER_INPUTS = 64;
 export const MAX_CONSUMER_TEXT_LENGTH = 512;
 /** How often a consumer repeats its report to its agent. */
 export const CONSUMER_HEARTBEAT_MS = 15_000;
+/** Stands for data whose index is not known, such as a saved copy. No stored version is that old. */
+export const UNKNOWN_VERSION = 1;
 
 export interface ConsumerSubject {
   readonly Kind: "key" | "prefix" | "service";

@@ -1,6 +1,6 @@
-import { type InputVersion, UNKNOWN_VERSION } from "../../../api/mirror/index.ts";
+import type { InputVersion } from "../../../api/mirror/index.ts";
 import { groupBy } from "../../../lib/util/collections/maps.ts";
-import type { ConsumerSubject } from "../../../lib/util/consumers.ts";
+import { type ConsumerSubject, UNKNOWN_VERSION } from "../../../lib/util/consumers.ts";
 
 export type Versions = readonly InputVersion[];
 

@@ -28,7 +28,7 @@ export interface WatchDeps {
   ask(
     question: WatchQuery,
     options: { readonly index: string | undefined; readonly signal: AbortSignal },
-  ): Promise<{ value: JsonValue; index: string }>;
+  ): Promise<{ value: JsonValue; index: string; version?: number }>;
   /** Runs the handler and waits for it. A rejected state is retried, and `end` stops the watch. */
   handle(change: WatchHandlerInput, signal: AbortSignal): Promise<"handled" | "rejected" | "end">;
   remember(seen: WatchCheckpoint): Promise<void>;
@@ -36,6 +36,8 @@ export interface WatchDeps {
   pause(ms: number, signal: AbortSignal): Promise<void>;
   /** Reports a failed query and the delay before the retry. */
   failed(error: KvorumError, retryInMs: number): void;
+  /** Runs after the core has taken an event. `error` is set while the last query has failed. */
+  stepped?(error: KvorumError | undefined): void;
 }
 
 /**
@@ -86,7 +88,10 @@ export async function runWatch(
   };
   let next: WatchEvent = { kind: "begin" };
   while (!signal.aborted) {
-    for (const effect of core.step(next)) {
+    const effects = core.step(next);
+    if (next.kind === "answered") lastError = undefined;
+    deps.stepped?.(lastError);
+    for (const effect of effects) {
       if (signal.aborted && effect.kind !== "remember") return;
       const event = await perform(effect);
       if (event === "end") return;

@@ -11,9 +11,10 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { combineSignals } from "../../lib/util/async/abort.ts";
 import { ConcurrencyLimiter } from "../../lib/util/async/concurrency-limiter.ts";
 import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts";
-import { WatchStateMachine } from "./core/index.ts";
+import { type WatchQuery, WatchStateMachine } from "./core/index.ts";
 import type { AgentWatch } from "./definition.ts";
 import { runWatchHandler } from "./handlers.ts";
+import { findReportedInput, type WatchConsumers, WatchReport } from "./report.ts";
 import { runWatch, type WatchDeps } from "./run.ts";
 
 /**
@@ -28,10 +29,14 @@ const MAX_CONCURRENT_HANDLERS = 32;
 const SLOW_HANDLER_THRESHOLD_MS = 1_000;
 /** A handler may be a deployment script, so it gets more time than other jobs. */
 const HANDLER_OVERDUE_MS = 15 * 60_000;
+/** Leaves half of an agent's consumers to the programs on its node. */
+const MAX_REPORTING_WATCHES = 128;
 
 /** A client that queries the agent with a fixed token. */
 interface WatchClient extends Disposable {
   readonly ask: WatchDeps["ask"];
+  /** Runs a query for the watch's report, without blocking. Rejects with `KvorumError`. */
+  isResultEmpty(question: WatchQuery, signal: AbortSignal): Promise<boolean>;
 }
 
 export interface WatchManagerOptions {
@@ -47,6 +52,8 @@ export interface WatchManagerOptions {
     readonly web?: OutboundHttpClient;
   };
   readonly logger: Logger;
+  /** If omitted, the watches report no versions. */
+  readonly consumers?: WatchConsumers | undefined;
 }
 
 interface Running {
@@ -63,6 +70,7 @@ export class WatchManager implements AsyncDisposable {
   /** Aborting this cancels the retry backoff of every watch. */
   #wake = new AbortController();
   #closed = false;
+  readonly #reporting = new Set<string>();
 
   private constructor(options: WatchManagerOptions, checkpoints: WatchCheckpointStore) {
     this.#options = options;
@@ -129,9 +137,26 @@ export class WatchManager implements AsyncDisposable {
     this.#running.delete(id);
     running?.stop.abort();
     await running?.ended;
+    this.#reporting.delete(id);
   }
 
-  async #run({ id, plan, handler, fireAtStart }: AgentWatch, signal: AbortSignal): Promise<void> {
+  #startReport(watch: AgentWatch, core: WatchStateMachine): WatchReport | undefined {
+    const { consumers, platform, logger } = this.#options;
+    const input = consumers && findReportedInput(watch, consumers.datacenter);
+    if (consumers === undefined || input === undefined) return undefined;
+    if (this.#reporting.size >= MAX_REPORTING_WATCHES) {
+      logger.warn(
+        `A watch is not listed as a consumer, because ${MAX_REPORTING_WATCHES} others are. A write with -wait does not wait for it`,
+        { type: watch.plan.type },
+      );
+      return undefined;
+    }
+    this.#reporting.add(watch.id);
+    return new WatchReport({ ...consumers, clock: platform.clock, watch, input, core });
+  }
+
+  async #run(watch: AgentWatch, signal: AbortSignal): Promise<void> {
+    const { id, plan, handler, fireAtStart } = watch;
     const { createClient, platform, logger } = this.#options;
     using client = createClient(plan.token);
     const { jobs, processes, web } = platform;
@@ -153,8 +178,17 @@ export class WatchManager implements AsyncDisposable {
     });
     const dependencies = { processes, web, logger, job };
     const inSlot = this.#slots.owner();
+    using report = this.#startReport(watch, core);
     const deps: WatchDeps = {
-      ask: (question, options) => queryJob.run(() => client.ask(question, options)),
+      ask: async (question, options) => {
+        const answer = await queryJob.run(() => client.ask(question, options));
+        if (report === undefined) return answer;
+        const version = await report.findVersion(answer, (query) =>
+          client.isResultEmpty(query, options.signal),
+        );
+        return { ...answer, version };
+      },
+      stepped: (error) => report?.update(error),
       handle: async (change) => {
         const hasSucceeded = await inSlot(
           async () => !signal.aborted && runWatchHandler(handler, change, dependencies, signal),

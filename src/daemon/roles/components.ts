@@ -161,6 +161,7 @@ export async function startAgentComponents(
     return { ...components, http: undefined, watches: undefined };
   }
   const cache = config.http.useCache ? backends.cache : undefined;
+  const registry = relay === undefined ? consumers : undefined;
   const http = scope.use(
     await startHttpServer({
       ...common,
@@ -168,7 +169,7 @@ export async function startAgentComponents(
       access,
       callers: agent.callers,
       cache,
-      consumers: relay === undefined ? consumers : undefined,
+      consumers: registry,
       listenAddresses: config.http.listen,
       secure,
       replaceRoutes: relay && ((context) => relay.start(context, () => tokens.forRequests)),
@@ -177,7 +178,8 @@ export async function startAgentComponents(
   if (security.ownHttpsCertificate !== undefined && "raft" in agent)
     startHttpsIssuer(agent, { http, security }, options, scope);
   startChecks();
-  const watches = http.addresses.length > 0 ? await startWatches(http, options, scope) : undefined;
+  const watches =
+    http.addresses.length > 0 ? await startWatches(http, registry, options, scope) : undefined;
   scope.use(tokens.onChange(() => watches?.retryNow()));
   return { ...components, http, watches };
 }

@@ -1,10 +1,11 @@
+import type { ConsumerRegistry } from "../../agent/consumers/index.ts";
 import {
   type AgentWatch,
   checkWatchEndpoint,
   decodeWatches,
   WatchManager,
 } from "../../agent/watch/index.ts";
-import { Client, runBlockingQuery } from "../../api/client/index.ts";
+import { Client, isDenial, runBlockingQuery } from "../../api/client/index.ts";
 import type { HttpServer } from "../../api/consul/index.ts";
 import { parseAddress } from "../../lib/platform/index.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
@@ -25,6 +26,7 @@ export function parseConfiguredWatches({ watches, http }: RuntimeConfig): readon
 /** Starts the agent's watches, which query its own HTTP API like any other client. */
 export async function startWatches(
   http: HttpServer,
+  registry: ConsumerRegistry | undefined,
   { config, platform }: NodeOptions,
   scope: Scope,
 ): Promise<WatchManager> {
@@ -35,6 +37,7 @@ export async function startWatches(
       directory: config.dataDir,
       platform,
       logger,
+      consumers: registry && { registry, datacenter: config.datacenter, isDenial },
       createClient: (token) => {
         const client = new Client({ address, token });
         let lastWarning: string | undefined;
@@ -45,6 +48,10 @@ export async function startWatches(
             if (warning !== undefined && warning !== lastWarning) logger.warn(warning);
             lastWarning = warning;
             return result;
+          },
+          isResultEmpty: async (question, signal) => {
+            const result = await runBlockingQuery(client, question, { index: undefined, signal });
+            return result.isEmpty && !result.isFiltered;
           },
           [Symbol.dispose]: () => client[Symbol.dispose](),
         };

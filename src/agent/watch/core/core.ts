@@ -1,7 +1,13 @@
 import { assert, assertNever } from "../../../lib/util/assert.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { applyOutputSchema } from "./schema.ts";
-import type { WatchCheckpoint, WatchEffect, WatchEvent, WatchPlan } from "./types.ts";
+import type {
+  WatchCheckpoint,
+  WatchEffect,
+  WatchEvent,
+  WatchPlan,
+  WatchVersions,
+} from "./types.ts";
 
 /**
  * Backoff after a failed query: the base times the square of the failure count, up to the maximum.
@@ -43,6 +49,7 @@ export class WatchStateMachine {
   /** The result that the handler has yet to accept, and the state to save when it does. */
   #undelivered: { readonly run: WatchEffect; readonly seen: WatchCheckpoint } | undefined;
   #failures = 0;
+  #versions: WatchVersions = { inUse: undefined, seen: undefined, rejected: undefined };
 
   constructor({ plan, digest, seen, fireAtStart }: WatchOptions) {
     this.#plan = plan;
@@ -56,13 +63,23 @@ export class WatchStateMachine {
     return this.#plan.type !== "event";
   }
 
+  get versions(): WatchVersions {
+    return this.#versions;
+  }
+
   step(event: WatchEvent): readonly WatchEffect[] {
     switch (event.kind) {
       case "begin":
       case "waited":
         return [this.#nextQuery()];
-      case "answered":
-        return this.#handleResult(event.index, event.value);
+      case "answered": {
+        const effects = this.#handleResult(event.index, event.value);
+        this.#recordVersion(
+          event.version,
+          effects.some(({ kind }) => kind === "handle"),
+        );
+        return effects;
+      }
       case "failed":
         return this.#failed();
       case "handled":
@@ -110,14 +127,22 @@ export class WatchStateMachine {
     return [{ kind: "remember", seen: this.#seen }, run];
   }
 
+  /** A result that needs no run shares the outcome of the previous one. */
+  #recordVersion(seen: number | undefined, needsRun: boolean): void {
+    const outcome = this.#undelivered === undefined ? { inUse: seen } : { rejected: seen };
+    this.#versions = { ...this.#versions, seen, ...(!needsRun && outcome) };
+  }
+
   #handled(): readonly WatchEffect[] {
     assert(this.#undelivered !== undefined, "a handler must start before it finishes");
     this.#seen = this.#undelivered.seen;
     this.#undelivered = undefined;
+    this.#versions = { ...this.#versions, inUse: this.#versions.seen, rejected: undefined };
     return [{ kind: "remember", seen: this.#seen }, this.#nextQuery()];
   }
 
   #rejected(): readonly WatchEffect[] {
+    this.#versions = { ...this.#versions, rejected: this.#versions.seen };
     if (!this.#seen?.digest) return [this.#nextQuery()];
     // The handler may have done part of its work, so the previous result is no longer in effect.
     this.#seen = { ...this.#seen, digest: "" };

@@ -4,7 +4,7 @@ import { WatchConfigError, type WatchParameters } from "./parameters.ts";
 import { WATCH_OUTPUT_SCHEMAS } from "./schemas.ts";
 import type { WatchPlan, WatchQuery } from "./types.ts";
 
-type WatchTypeSpec = Pick<WatchPlan, "schema"> & {
+type WatchTypeSpec = Pick<WatchPlan, "schema" | "input"> & {
   readonly question: Pick<WatchQuery, "path"> & Partial<WatchQuery>;
 };
 
@@ -18,6 +18,7 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
     const key = required(params, "key", "Must specify a single key to watch");
     return {
       schema: WATCH_OUTPUT_SCHEMAS.entry,
+      input: { Kind: "key", Name: key.replace(/^\//, "") },
       question: { path: buildKvUrlPath(key), query, mayBeAbsent: true },
     };
   },
@@ -26,6 +27,7 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
     const prefix = required(params, "prefix", "Must specify a single prefix to watch");
     return {
       schema: WATCH_OUTPUT_SCHEMAS.entries,
+      input: { Kind: "prefix", Name: prefix.replace(/^\//, "") },
       question: { path: buildKvUrlPath(prefix), query, mayBeAbsent: true, subject: { prefix } },
     };
   },
@@ -45,6 +47,7 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
     const query = { ...common, passing: params.flag("passingonly") ? "1" : undefined, tag };
     return {
       schema: WATCH_OUTPUT_SCHEMAS.instances,
+      input: { Kind: "service", Name: service },
       question: {
         path: `/v1/health/service/${encodeURIComponent(service)}`,
         query,
@@ -123,12 +126,12 @@ export function parseWatchPlan(
 ): WatchPlan {
   const read = getOwnEntry(TYPES, type);
   if (read === undefined) throw new WatchConfigError(`Unsupported watch type: ${type}`);
-  const { question, schema } = read(params);
+  const { question, ...spec } = read(params);
   const { path, query = {}, blocking = "index", mayBeAbsent = false, ...rest } = question;
   return {
     type,
     token,
-    schema,
+    ...spec,
     question: {
       path,
       query: { ...query, dc: datacenter || undefined },

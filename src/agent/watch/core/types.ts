@@ -1,3 +1,4 @@
+import type { ConsumerSubject } from "../../../lib/util/consumers.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
 import type { WatchOutputSchema } from "./schema.ts";
 
@@ -22,6 +23,17 @@ export interface WatchPlan {
   /** The ACL token for the query. If it is empty, the agent's token is used. */
   readonly token: string;
   readonly schema: WatchOutputSchema;
+  /** The key, prefix or service of which the handler is a consumer. */
+  readonly input?: ConsumerSubject;
+}
+
+/** The versions that answers have carried. Each is `undefined` until there is such a result. */
+export interface WatchVersions {
+  /** The last result that the handler has accepted, or an equal one. */
+  readonly inUse: number | undefined;
+  readonly seen: number | undefined;
+  /** The last result with which the handler has failed, until it succeeds again. */
+  readonly rejected: number | undefined;
 }
 
 /** The last handled result of a watch, which may be persisted across restarts. */
@@ -36,7 +48,12 @@ export interface WatchCheckpoint {
 export type WatchEvent =
   | { readonly kind: "begin" }
   /** `value` is `null` if the resource does not exist. */
-  | { readonly kind: "answered"; readonly index: string; readonly value: JsonValue }
+  | {
+      readonly kind: "answered";
+      readonly index: string;
+      readonly value: JsonValue;
+      readonly version?: number;
+    }
   | { readonly kind: "failed" }
   | { readonly kind: "handled" }
   /**

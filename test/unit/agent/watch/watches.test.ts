@@ -83,6 +83,7 @@ describe("agent watches", () => {
         logger: platform.log.logger.named("watch"),
         createClient: () => ({
           ask: (_question, { index, signal }) => agent.read(index, signal),
+          isResultEmpty: async () => false,
           [Symbol.dispose]() {},
         }),
       }),

@@ -141,9 +141,9 @@ export const notifySilenceCommand: DockerCommand = {
   writes: true,
   help: `Hold back notifications for a time
 
-MATCH is the name of a service, Compose project, stack, namespace, node or volume, a problem ID such
-as service/web/failing, leading parts of an ID such as node, or all. A problem that outlasts the
-silence is sent when it ends.`,
+MATCH is the name of a service, Compose project, stack, namespace, node, volume or consumer, a problem
+ID such as service/web/failing, leading parts of an ID such as node, or all. A problem that outlasts
+the silence is sent when it ends.`,
   flags: [
     { name: "comment", kind: "string", mayBeEmpty: true, help: "The reason, for other operators" },
     { name: "for", kind: "string", value: "duration", help: "How long it lasts (default 1h)" },

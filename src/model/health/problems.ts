@@ -53,7 +53,7 @@ export function applyProblems<C extends ServiceCondition | null>(
 export interface ProblemText {
   /** For example, `Crash loop`. */
   readonly title: string;
-  /** The name of the service, node, volume, token or Kubernetes object, or `cluster`. */
+  /** The name of the service, node, volume, token, program or Kubernetes object, or `cluster`. */
   readonly subject: string;
   /** The subject, title and facts, such as `web: Crash loop (on node-1, exit code 3)`. */
   readonly headline: string;
@@ -70,8 +70,8 @@ export function describeProblem(
   const isEmpty = findPart(problem.Reason, "data-awaiting-peers", "data-awaiting-restore");
   const title =
     Code === "data-damaged" && isEmpty ? EMPTY_SERVER_TITLE : getProblemDefinition(Code).title;
-  const subject =
-    problem.Receiver ?? problem.Token ?? Volume ?? Resource ?? (Service || Node || "cluster");
+  const name = problem.Receiver ?? problem.Token ?? problem.Consumer ?? Volume ?? Resource;
+  const subject = name ?? (Service || Node || "cluster");
   const facts = listFacts(problem).join(", ");
   const effects = describeEffects(Effects, Remedies);
   return {
@@ -144,7 +144,7 @@ function getProblemPath(problem: ClusterProblem): string {
   if (page !== undefined && (Service || problem.Resource || !Node)) return page;
   if (Service === "") {
     if (Node !== "") return `nodes/${encodeURIComponent(Node)}/health-checks`;
-    const other = problem.Resource ?? problem.Receiver;
+    const other = problem.Resource ?? problem.Receiver ?? problem.Consumer;
     return other === undefined ? "cluster" : "overview";
   }
   const service = `services/${encodeURIComponent(Service)}`;

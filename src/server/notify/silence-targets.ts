@@ -5,7 +5,7 @@ import { PageScan, type StateStore } from "../state/index.ts";
 import { listSightings } from "./sightings.ts";
 import { matchesProblem } from "./silences.ts";
 
-const GENERAL_MATCHES = ["all", "cluster", "service", "node", "volume", "receiver"];
+const GENERAL_MATCHES = ["all", "cluster", "service", "node", "volume", "receiver", "consumer"];
 /** The Kubernetes kinds that can be the subject of a problem. */
 const SUBJECT_KINDS = [
   "CronJob",

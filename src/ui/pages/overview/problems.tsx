@@ -133,6 +133,7 @@ function Subject({ problem }: { readonly problem: ClusterProblem }) {
   const { Code, Service, Node, Resource, Volume, Receiver } = problem;
   if (Receiver !== undefined) return <a href={buildHref("notifications")}>{Receiver}</a>;
   if (problem.Token !== undefined) return <a href={buildHref("acls", "tokens")}>{problem.Token}</a>;
+  if (problem.Consumer !== undefined) return <b>{problem.Consumer}</b>;
   if (Code in REFUSAL_CODES) return <b>{Node}</b>;
   if (Volume !== undefined) return <a href={buildHref("volumes", Volume)}>{Volume}</a>;
   if (Code in ROUTE_CODES && (Service || Resource))

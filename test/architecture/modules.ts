@@ -17,7 +17,7 @@ export const LAYERS = [
 export const BASE_MODULES = ["lib/util", "lib/template"];
 
 /** The only code outside its own module that the UI may import. These files import nothing. */
-export const BROWSER_FILES = ["src/lib/util/path-changes.ts"];
+export const BROWSER_FILES = ["src/lib/util/consumers.ts", "src/lib/util/path-changes.ts"];
 
 /** Files other than a module's own `index.ts` that other modules may import. */
 export const EXTRA_ENTRY_POINTS = [

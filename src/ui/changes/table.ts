@@ -15,6 +15,7 @@ export const CHANGES = {
   "key-delete": { method: "DELETE", route: "v1/kv/", isKeyed: true },
   "folder-delete": { method: "DELETE", route: "v1/kv/", isKeyed: true },
   "folder-undo": { method: "PUT", route: "v1/kv-history/undo/" },
+  "consumer-retry": { method: "PUT", route: "v1/consumers/retry" },
   "session-end": { method: "PUT", route: "v1/session/destroy/", isKeyed: true },
 
   "acl-create": { method: "PUT", route: "v1/acl/", isKeyed: true },

@@ -4,6 +4,7 @@ import { CHANGE_MESSAGES } from "./changes.ts";
 import { CLUSTER_MESSAGES } from "./cluster.ts";
 import { COMMON_MESSAGES } from "./common.ts";
 import { COMPOSE_MESSAGES } from "./compose.ts";
+import { CONSUMER_MESSAGES } from "./consumers.ts";
 import { KV_MESSAGES } from "./keys.ts";
 import { NAVIGATION_MESSAGES } from "./navigation.ts";
 import { NOTIFICATION_MESSAGES } from "./notifications.ts";
@@ -25,6 +26,7 @@ export const UI_MESSAGES = {
   ...APPLICATION_MESSAGES,
   ...COMPOSE_MESSAGES,
   ...KV_MESSAGES,
+  ...CONSUMER_MESSAGES,
   ...CLUSTER_MESSAGES,
   ...ORCHESTRATOR_MESSAGES,
   ...RESOURCE_MESSAGES,

@@ -167,6 +167,13 @@ export const CHANGE_CASES: Readonly<Record<ChangeKind, Case>> = {
     const button = findButton(context.page, "Undo");
     return { button, hasHappenedOnce: () => hasValues(context, "old", "new", "old") };
   },
+  async "consumer-retry"(context) {
+    const Problem = { Cause: "rejected", Message: "" };
+    const failed = { Name: "shop", Node: "n", Instance: "i", Inputs: [], State: "failed", Problem };
+    await patchReads(context.page, /v1\/consumers\?/, (list) => ({ ...list, Consumers: [failed] }));
+    await openKey(context, "old");
+    return { button: findButton(context.page, "Try again"), stubbedResponse: { Count: 1 } };
+  },
   async "key-restore"(context) {
     await openKey(context, "old", "new");
     await context.page.locator("details.version summary").first().click();

@@ -64,6 +64,64 @@ describe("keys and folders in the web UI", { timeout: 600_000 }, () => {
     await waitForValue("slow", "second");
   });
 
+  it("shows the consumers of a key to a token for its prefix, and the result of a save", async (t) => {
+    await site.put("used/color", "red");
+    const rules = { Name: "used", Rules: 'key_prefix "used/" { policy = "write" }' };
+    await site.send("PUT acl/policy", rules);
+    const token = await site.send("PUT acl/token", { Policies: [{ Name: "used" }] });
+    const readIndex = async (): Promise<number> =>
+      (await site.send("GET kv/used/color"))[0].ModifyIndex;
+    const first = await readIndex();
+    let Sequence = 0;
+    const report = (Instance: string, InUse: number, Seen: number, Problem?: object) => {
+      const Inputs = [{ Kind: "key", Name: "used/color", InUse, Seen }];
+      const Rollout = { Phase: "proved", HasTurn: false, WantsTurn: false, Request: 1 };
+      const Report = { Kind: "env", Name: "shop", Instance, Inputs, Problem, Rollout };
+      return site.send(`PUT consumer/${Instance.padEnd(32, "0")}`, {
+        Sequence: ++Sequence,
+        Report,
+      });
+    };
+    const page = await open(t, site.getUrl("setting"));
+    if (page === undefined) return;
+    await logIn(page, token.SecretID);
+    await page.getByRole("link", { name: "Logged in as" }).waitFor();
+    const listing = page.waitForResponse(/v1\/consumers/);
+    await page.goto(site.getUrl("kv/used/color/edit"));
+    await (await listing).finished();
+    await click(page, "Edit");
+    assert.equal(await page.getByText("Used by").count(), 0);
+    for (const instance of ["shop-1", "shop-2"]) await report(instance, first, first);
+    await page.getByRole("row", { name: `shop Current ${site.server.name} shop-2` }).waitFor();
+
+    // Until the next listing, the page has one in which both instances are current.
+    let isHeld = true;
+    await page.route(/v1\/consumers\?/, async (route) => {
+      await until("the listing is released", () => !isHeld);
+      await route.continue();
+    });
+    await findEditor(page).fill("blue");
+    await click(page, "Save");
+    await page.getByRole("status").getByText("0 of 2 have it").waitFor();
+    isHeld = false;
+    const second = await readIndex();
+    await report("shop-1", first, second, { Cause: "rejected", Message: "exit status 3" });
+    const failure = `only 0 of 2. shop shop-1 on ${site.server.name} has failed: exit status 3`;
+    await page.getByRole("status").getByText(failure).waitFor();
+    await page.getByRole("row", { name: /shop Failed .* shop-1 exit status 3/ }).waitFor();
+    await assertAccessible(page);
+    const admin = await open(t, site.getUrl("overview"));
+    const problem = admin?.getByRole("listitem").filter({ hasText: "does not follow the store" });
+    await problem?.getByText("shop", { exact: true }).waitFor();
+
+    await click(page, "Try again");
+    await page.getByRole("row", { name: /shop Starting .* shop-1/ }).waitFor();
+    for (const instance of ["shop-1", "shop-2"])
+      await site.send(`DELETE consumer/${instance.padEnd(32, "0")}`);
+    for (const instance of ["shop-3", "shop-4"]) await report(instance, second, second);
+    await page.getByRole("status").getByText("Every instance has this value: 2 of 2").waitFor();
+  });
+
   it("asks before it stores invalid JSON over a document", async (t) => {
     await site.put("theme", '{"color": "red"}');
     const page = await open(t, site.getUrl("kv/theme/edit"));

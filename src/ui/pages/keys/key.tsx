@@ -11,6 +11,7 @@ import { navigate } from "../../router.ts";
 import { decodeBase64, decodeTextValue } from "../../rules.ts";
 import { formatBytes, t } from "../../text.ts";
 import { LockHolder } from "../lock-holder.tsx";
+import { KeyConsumers } from "./consumers.tsx";
 import { type KeyDraft, KeyEditor, type Save } from "./editor.tsx";
 import { buildEntryPath, type Entry, writeKey } from "./entry.ts";
 import { KeyHistory } from "./history.tsx";
@@ -37,9 +38,12 @@ function Key({ name }: { readonly name: string }) {
   const { value: entry } = live;
   const slot = useDraft<KeyDraft>();
   const [save, setSave] = useState<Save>();
+  const isKnown = entry !== undefined || live.status === 404;
+  // A save is known before the query of the key returns it.
+  const lastIndex = entry === undefined ? 0 : Math.max(entry.ModifyIndex, save?.index ?? 0);
   return (
     <>
-      {slot.value !== undefined && (entry !== undefined || live.status === 404) ? (
+      {slot.value !== undefined && isKnown ? (
         <KeyEditor draft={slot.value} slot={slot} current={entry} onSaved={setSave} />
       ) : (
         <LoadingBoundary live={live} missing={t("noSuchKey")}>
@@ -55,10 +59,9 @@ function Key({ name }: { readonly name: string }) {
           }
         </LoadingBoundary>
       )}
+      {isKnown ? <KeyConsumers name={name} index={lastIndex} /> : null}
       {entry && <Facts entry={entry} />}
-      {entry !== undefined || live.status === 404 ? (
-        <KeyHistory name={name} current={entry} />
-      ) : null}
+      {isKnown ? <KeyHistory name={name} current={entry} /> : null}
     </>
   );
 }

@@ -104,6 +104,19 @@ export class ConsumerReporter implements AsyncDisposable {
     await this.#client.call("DELETE", this.#path, options).catch(ignoreOperationalError);
   }
 
+  /** Ends the reports with the current status, so that a consumer that has failed stays listed. */
+  async abandon(): Promise<void> {
+    this.#stop.abort();
+    await this.#running;
+    this.#isListed = false;
+    const Report = this.#buildReport(this.#options.getStatus());
+    if (Report.Inputs.length === 0) return;
+    const body = JSON.stringify({ Sequence: ++this.#sequence, Report });
+    const query = { dc: this.#options.datacenter };
+    const options = { body, query, timeoutMs: FAREWELL_TIMEOUT_MS };
+    await this.#client.call("PUT", this.#path, options).catch(ignoreOperationalError);
+  }
+
   async #run(): Promise<void> {
     const { signal } = this.#stop;
     // A command that ends at once then sends nothing.

@@ -111,7 +111,11 @@ async function runTemplates(
   program.stopped.addEventListener("abort", stop);
   if (program.stopped.aborted) stop();
   const outcome = await runner.run().finally(() => runner[Symbol.asyncDispose]());
-  if (outcome === "failed") program.stop();
+  if (outcome === "failed") {
+    program.stop();
+    // Otherwise, the change that has ended this process would seem to have no consumer.
+    await reporter?.abandon();
+  }
   const programCode = await programExit;
   await systemd.done;
   // An interrupted `-once` has not done its job.

@@ -1,7 +1,7 @@
 import type { ConsumerSubject } from "../../../lib/util/consumers.ts";
 import { createMask, type Mask } from "../mask.ts";
 import { isSubjectSelected, KeySource } from "./key-source.ts";
-import type { SharedQueryContext } from "./queries.ts";
+import { LOCAL_DATACENTER_QUERY, type SharedQueryContext } from "./queries.ts";
 import { type InputListener, QueryWatch } from "./query-watch.ts";
 import { type Obstacle, Rendering } from "./rendering.ts";
 import { getSubjectId, selectOldest, type Versions } from "./versions.ts";
@@ -16,6 +16,10 @@ export class TemplateInputs implements AsyncDisposable {
   readonly #tasks = new Set<Promise<unknown>>();
   /** The subjects of the last rendering by ID, and whether their names are free of values. */
   #subjects: ReadonlyMap<string, boolean> = new Map();
+  /** The keys and folders that the first rendering has asked for, before it knew any value. */
+  #firstNames: ReadonlySet<string> | undefined;
+  /** Reads the name of the agent's datacenter, once a rendering has named any. */
+  #localDatacenter: QueryWatch | undefined;
 
   constructor(context: SharedQueryContext, listener: InputListener) {
     this.#context = context;
@@ -29,11 +33,16 @@ export class TemplateInputs implements AsyncDisposable {
 
   /**
    * The newest versions of the keys, prefixes and services that the last rendering has asked for.
-   * Omits the inputs that have not loaded, and those whose names contain a word of a value.
+   * Omits those of other datacenters, those that have not loaded, and names that may hold a value.
    */
   get versions(): Versions {
-    const services = [...this.#watches.values()].flatMap(({ version }) => version ?? []);
-    const all = [...this.#keyVersions, ...services];
+    const local = new Set(["", this.#localDatacenter?.text]);
+    const all = [
+      ...[...this.#keySources].flatMap(([dc, { versions }]) => (local.has(dc) ? versions : [])),
+      ...[...this.#watches.values()].flatMap(({ service, version }) =>
+        version !== undefined && local.has(service?.datacenter) ? version : [],
+      ),
+    ];
     return selectOldest(all.filter((input) => this.#subjects.get(getSubjectId(input))));
   }
 
@@ -66,26 +75,31 @@ export class TemplateInputs implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#watch(new Rendering());
+    this.#localDatacenter?.[Symbol.dispose]();
     await Promise.all(this.#tasks);
-  }
-
-  get #keyVersions(): Versions {
-    return this.#keySources.get("")?.versions ?? [];
   }
 
   /** Examines each name once, while the values from which it may have been built are known. */
   #recordSubjects({ queries, keyUsages }: Rendering, hideValues: Mask): void {
-    const { certain = new Set<string>(), guesses = new Set<string>() } = keyUsages.get("") ?? {};
-    // The view can still have a name that was built from an earlier value.
-    const keys = this.#keyVersions.filter(
-      (subject) => isSubjectSelected(subject, certain) || isSubjectSelected(subject, guesses),
+    this.#firstNames ??= new Set(
+      [...keyUsages.values()].flatMap(({ certain, guesses }) => [...certain, ...guesses]),
     );
+    const firstNames = this.#firstNames;
+    // A view can still have a name that was built from an earlier value.
+    const keys = [...keyUsages].flatMap(([datacenter, { certain, guesses }]) =>
+      (this.#keySources.get(datacenter)?.versions ?? []).filter(
+        (subject) => isSubjectSelected(subject, certain) || isSubjectSelected(subject, guesses),
+      ),
+    );
+    const isFreeOfValues = (subject: ConsumerSubject): boolean =>
+      (subject.Kind !== "service" && isSubjectSelected(subject, firstNames)) ||
+      hideValues(subject.Name) === subject.Name;
     const services = [...queries.values()].flatMap(({ service }): ConsumerSubject[] =>
-      service === undefined ? [] : [{ Kind: "service", Name: service }],
+      service === undefined ? [] : [{ Kind: "service", Name: service.name }],
     );
     const entries = [...keys, ...services].map((subject) => {
       const id = getSubjectId(subject);
-      return [id, this.#subjects.get(id) ?? hideValues(subject.Name) === subject.Name] as const;
+      return [id, this.#subjects.get(id) ?? isFreeOfValues(subject)] as const;
     });
     this.#subjects = new Map(entries);
   }
@@ -119,6 +133,15 @@ export class TemplateInputs implements AsyncDisposable {
       this.#keySources.set(datacenter, source);
       source.select(certain, guesses);
     }
+    const named = [
+      ...keyUsages.keys(),
+      ...[...queries.values()].map((it) => it.service?.datacenter),
+    ];
+    if (this.#localDatacenter !== undefined || !named.some(Boolean)) return;
+    const { onVersions } = this.#listener;
+    const listener = { onChange: onVersions, onVersions };
+    this.#localDatacenter = new QueryWatch(LOCAL_DATACENTER_QUERY, this.#context, listener);
+    this.#track(this.#localDatacenter.ended);
   }
 
   #createKeySource(datacenter: string): KeySource {

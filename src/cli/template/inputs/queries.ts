@@ -50,8 +50,8 @@ export interface Query {
   readonly subject: string;
   /** The pause between reads, for a query that cannot block. */
   readonly pollMs?: number;
-  /** The name of the service that the query reads, unless it names a datacenter. */
-  readonly service?: string;
+  /** The service that the query reads. The datacenter "" is the client's own. */
+  readonly service?: { readonly name: string; readonly datacenter: string };
   /** Rejects with `KvorumError` or `FileError`. */
   read(context: QueryContext, index: string | undefined): Promise<QueryResult>;
 }
@@ -63,6 +63,19 @@ export const LOCAL_NODE_QUERY: Query = {
   async read({ client, signal }) {
     const self = await client.json("GET", "/v1/agent/self", { signal, timeoutMs: READ_TIMEOUT_MS });
     return { value: asJsonObject(asJsonObject(self)["Config"])["NodeName"] ?? null };
+  },
+};
+
+export const LOCAL_DATACENTER_QUERY: Query = {
+  id: "own datacenter",
+  subject: "the agent's datacenter",
+  pollMs: Number.POSITIVE_INFINITY,
+  async read({ client, signal }) {
+    const options = { signal, timeoutMs: READ_TIMEOUT_MS };
+    // The nearest datacenter is first, and this list needs no permission.
+    return {
+      value: asStrings(await client.json("GET", "/v1/catalog/datacenters", options))[0] ?? "",
+    };
   },
 };
 
@@ -105,16 +118,16 @@ export function createServiceQuery(
 ): Query {
   const path = `/v1/health/service/${service}`;
   const query = createCatalogQuery(subject, path, parameters, { service });
-  if (parameters.dc !== undefined) return query;
+  const { dc } = parameters;
   const lacksInstances = async ({ client, signal }: QueryContext): Promise<boolean> => {
-    const endpoint = { path, query: {}, blocking: "index", mayBeAbsent: false } as const;
+    const endpoint = { path, query: { dc }, blocking: "index", mayBeAbsent: false } as const;
     const options = { index: undefined, signal, timeoutMs: READ_TIMEOUT_MS };
     const { isEmpty, isFiltered } = await runBlockingQuery(client, endpoint, options);
     return isEmpty && !isFiltered;
   };
   return {
     ...query,
-    service,
+    service: { name: service, datacenter: dc ?? "" },
     async read(context, index) {
       const result = await query.read(context, index);
       const isEmpty = isJsonArray(result.value) && result.value.length === 0;

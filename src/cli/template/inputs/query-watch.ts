@@ -23,13 +23,13 @@ export class QueryWatch implements Disposable {
   error: Error | undefined;
   /** Resolves when the watch has stopped. Rejects only for a bug. */
   readonly ended: Promise<void>;
-  readonly #service: string | undefined;
+  readonly service: Query["service"];
   readonly #stop = new AbortController();
   #result: QueryResult | undefined;
   #decoded: { readonly value: unknown } | undefined;
 
   constructor(query: Query, context: SharedQueryContext, listener: InputListener) {
-    this.#service = query.service;
+    this.service = query.service;
     const own = { signal: this.#stop.signal, parser: new ListParser() };
     this.ended = this.#follow(query, { ...context, ...own }, listener);
   }
@@ -40,7 +40,7 @@ export class QueryWatch implements Disposable {
 
   /** The version of the last result, if the query reads a service. */
   get version(): InputVersion | undefined {
-    const [Name, Version] = [this.#service, this.#result?.version];
+    const [Name, Version] = [this.service?.name, this.#result?.version];
     if (Name === undefined || Version === undefined) return undefined;
     return { Kind: "service", Name, Version };
   }

@@ -136,6 +136,31 @@ describe("the reports of kvorum template", () => {
     }
   });
 
+  it("keeps a name from the environment, although a value has the same word", async (t) => {
+    await writeKeys({ "shop/database": "shop" });
+    const site = new TemplateSite(t, '{{ key (printf "%s/database" (env "APP")) }}');
+    site.env["APP"] = "shop";
+    site.start();
+    await waitForConsumer("key=shop/database", "current");
+  });
+
+  it("names the inputs that name the agent's own datacenter", async (t) => {
+    new TemplateSite(t, '{{ keyOrDefault "own@dc1" "a" }}{{ service "own@dc1" }}').start();
+    await waitForConsumer("key=own", "current");
+    await waitForConsumer("service=own", "current");
+  });
+
+  it("stays listed after a change has ended it", async (t) => {
+    await writeKeys({ fatal: "1" });
+    const site = new TemplateSite(t, '{{ key "fatal" | parseInt }}');
+    site.write("conf", "template_error_fatal = true");
+    const command = site.start(`-config=${site.path("conf")}`);
+    await waitForConsumer("key=fatal", "current");
+    await writeKeys({ fatal: "text" });
+    await until("the command has ended", () => command.code !== undefined);
+    await waitForConsumer("key=fatal", "invalid");
+  });
+
   it("reports a token that has been deleted", async (t) => {
     await writeKeys({ "denied/a": "1" });
     const token = await createReader("denied", 'key_prefix "denied/" { policy = "read" }');

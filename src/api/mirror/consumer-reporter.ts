@@ -155,7 +155,7 @@ export class ConsumerReporter implements AsyncDisposable {
       if (HasTurn === true && Rollout !== undefined) onTurn?.(Rollout.Request);
       return awaitsTurn && HasTurn !== true ? 0 : CONSUMER_HEARTBEAT_MS;
     } catch (error) {
-      const isDenied = error instanceof StatusError && error.status === 403;
+      const isDenied = isDenial(error);
       if (isDenied && this.#wasAccepted) return RETRY_DELAY_MS;
       if (isRefusal(error) || error instanceof JsonSyntaxError) {
         this.#isListed = wasListed;

@@ -13,7 +13,8 @@ export async function checkReadable(
   signal: AbortSignal,
 ): Promise<void> {
   let changed = new AbortController();
-  await using inputs = new TemplateInputs(context, () => changed.abort());
+  const onChange = (): void => changed.abort();
+  await using inputs = new TemplateInputs(context, { onChange, onVersions: () => undefined });
   while (!signal.aborted) {
     changed = new AbortController();
     if (!inputs.isLoading) {

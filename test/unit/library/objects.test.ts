@@ -74,6 +74,7 @@ describe("the library's objects", () => {
       proclaim: await client.proclaim(elect, "value"),
       update: await client.update((keys) => keys),
       transaction: await client.transaction([{ verb: "delete", key: "none" }]),
+      listWatchers: await client.listWatchers(""),
       watch: client.watch({ type: "nodes" }),
       watchKey: client.watchKey("key"),
       watchPrefix: client.watchPrefix("key"),

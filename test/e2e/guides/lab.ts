@@ -53,6 +53,11 @@ export class Lab implements AsyncDisposable {
     return this.#token;
   }
 
+  /** The output of the page's last command. */
+  get lastOutput(): string {
+    return this.#lastOutput;
+  }
+
   machine(name: string): Machine {
     return this.machines.find(({ host }) => host.name === name) ?? assert.fail(`No ${name}`);
   }
@@ -65,13 +70,15 @@ export class Lab implements AsyncDisposable {
     return [this.machine(target)];
   }
 
-  /** Makes servers of all running agents, as the manual does. Returns the management token. */
+  /** Joins the running agents as servers and clients. Returns the management token. */
   async formCluster(): Promise<string> {
     const first = this.machine("node-1");
     const output = await first.run("sudo kvorum init");
     this.#token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(output)?.[1] ?? assert.fail(output);
-    const flags = `--token ${/SWMTKN-1-\S+/.exec(output)?.[0]} ${first.host.address}:2377`;
-    for (const machine of this.machines) {
+    const [managerToken, workerToken] = output.match(/SWMTKN-1-\S+/g) ?? [];
+    for (const [at, machine] of this.machines.entries()) {
+      const joinToken = at < SERVER_COUNT ? managerToken : workerToken;
+      const flags = `--token ${joinToken} ${first.host.address}:2377`;
       if (machine !== first) await machine.run(`sudo kvorum swarm join ${flags}`);
       await machine.run(`export KVORUM_HTTP_TOKEN=${this.#token}`);
     }

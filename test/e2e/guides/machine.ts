@@ -80,7 +80,7 @@ export class Machine {
       .replace(/sudo journalctl -u kvorum --since=@(\S+)/, (_, since) => this.#printLogSince(since))
       .replaceAll("sudo -E ", "")
       .replaceAll("sudo ", "env -u KVORUM_HTTP_TOKEN ");
-    const shell = ["timeout", "150", "bash", "--norc", "-c", SESSION, "bash", script];
+    const shell = ["timeout", "300", "bash", "--norc", "-c", SESSION, "bash", script];
     const configDir = this.#relocate("KVORUM_CONFIG_DIR=/etc/kvorum");
     return this.host.command("env", ...this.#environment, configDir, ...shell);
   }

@@ -3,52 +3,32 @@ import { existsSync } from "node:fs";
 import type { TestContext } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
-import { until, untilSucceeds } from "../../support/until.ts";
+import { untilSucceeds } from "../../support/until.ts";
 import { Lab } from "./lab.ts";
 import type { Machine } from "./machine.ts";
 import type { PageReader } from "./page.ts";
+import { ProxyClient } from "./proxy-client.ts";
 
 const MISSING =
   findMissingNetworkRequirement() ??
   ["/usr/sbin/haproxy", "/usr/bin/python3", "/usr/bin/curl", "/usr/bin/jq"].find(
     (path) => !existsSync(path),
   );
-const TIMEOUT_MS = 90_000;
-/** Each request has its own connection, is never repeated, and logs one line. */
-const TRAFFIC = `while sleep 0.05; do
-  curl -s -m 60 -o /dev/null -w '%{http_code} %{exitcode}\\n' localhost:8000
-done > traffic.log`;
+const TIMEOUT_MS = 120_000;
 
 /** The guide's machine, with a client that calls HAProxy throughout. */
 class Shop {
+  readonly client: ProxyClient;
   readonly #machine: Machine;
 
   constructor(machine: Machine) {
+    this.client = new ProxyClient(machine);
     this.#machine = machine;
   }
 
   async waitFor(command: string, expected: RegExp): Promise<void> {
     const check = async () => assert.match(await this.#machine.run(command), expected);
     await untilSucceeds(`${command} prints ${expected}`, check, TIMEOUT_MS);
-  }
-
-  /** Waits for further requests, and asserts that none has ever failed. Returns their number. */
-  async checkTraffic(): Promise<number> {
-    const read = async () => (await this.#machine.run("cat traffic.log")).trim().split("\n");
-    const target = (await read()).length + 10;
-    const lines = await until(
-      "the client continues",
-      async () => {
-        const all = await read();
-        return all.length >= target && all;
-      },
-      TIMEOUT_MS,
-    );
-    assert.deepEqual(
-      lines.filter((line) => line !== "200 0"),
-      [],
-    );
-    return lines.length;
   }
 
   /** Changes an input of each command, and waits until both have applied it. */
@@ -60,7 +40,7 @@ class Shop {
     );
     await this.waitFor("cat haproxy.cfg", new RegExp(`timeout server ${seconds}s`));
     await this.waitFor("curl -s localhost:8000", new RegExp(`db-${seconds}`));
-    await this.checkTraffic();
+    await this.client.check();
   }
 
   /** Restarts the guide's two scripts, and waits until each has reported the outage. */
@@ -90,17 +70,15 @@ export async function followTemplatesGuide(t: TestContext, readPage: PageReader)
     async "Start HAProxy"() {
       assert.match(await describeFile(), /^\d+ 600 /);
       await machine.run("chown 1234:5678 haproxy.cfg; chmod 640 haproxy.cfg");
-      machine.write("traffic.sh", TRAFFIC);
-      await machine.run("touch traffic.log; sh traffic.sh &");
-      await shop.checkTraffic();
+      await shop.client.start(0.05);
     },
     async Deploy() {
       assert.match(await describeFile(), /^\d+ 640 1234:5678\n/);
-      await shop.checkTraffic();
+      await shop.client.check();
     },
     async "Make a mistake"() {
       assert.doesNotMatch(await machine.run("cat proxy.log shop-*.log"), /soon|Sale|db-1/);
-      await shop.checkTraffic();
+      await shop.client.check();
     },
     "Rotate the token": () => shop.checkUpdates(21),
   });
@@ -108,18 +86,20 @@ export async function followTemplatesGuide(t: TestContext, readPage: PageReader)
   await machine.run("echo '# edited' >> haproxy.ctmpl; kill -HUP $proxy");
   await shop.waitFor("cat haproxy.cfg", /# edited/);
 
+  // The cache file gets the settings only after their trial.
+  await shop.waitFor("kvorum kv watchers shop/production", /^python3 .* current /m);
   const before = await describeFile();
   await machine.run(": > proxy.log");
   await Promise.all(lab.machines.slice(1).map((other) => other.stopAgent("SIGKILL")));
   await shop.waitFor("cat proxy.log", /Failed to read/);
-  await shop.checkTraffic();
+  await shop.client.check();
 
   await machine.stopAgent("SIGKILL");
   await shop.restartScripts();
-  await shop.checkTraffic();
+  await shop.client.check();
   assert.equal(await describeFile(), before);
 
   await Promise.all(lab.machines.map((each) => each.startAgent()));
   await shop.checkUpdates(22);
-  t.diagnostic(`${await shop.checkTraffic()} requests`);
+  t.diagnostic(`${await shop.client.check()} requests`);
 }

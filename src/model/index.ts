@@ -8,15 +8,6 @@ export type * from "./catalog.ts";
 export type * from "./changes.ts";
 export * from "./config-entries.ts";
 export * from "./consul-json/index.ts";
-export {
-  type AgentConsumer,
-  CONSUMER_POLL_MS,
-  type ConsumerTurn,
-  consumerReportSchema,
-  LOST_CONSUMER_RETENTION_MS,
-  MAX_CONSUMERS_PER_AGENT,
-  mayReadSubject,
-} from "./consumers.ts";
 export type * from "./coordinate.ts";
 export type * from "./discovery.ts";
 export * from "./event.ts";
@@ -48,6 +39,14 @@ export * from "./operator.ts";
 export * from "./options.ts";
 export * from "./pages.ts";
 export * from "./reads/answers.ts";
+export {
+  type AgentConsumer,
+  CONSUMER_POLL_MS,
+  type ConsumerTurn,
+  consumerReportSchema,
+  LOST_CONSUMER_RETENTION_MS,
+  MAX_CONSUMERS_PER_AGENT,
+} from "./reads/consumers.ts";
 export * from "./reads/list-formats.ts";
 export * from "./registration-ids.ts";
 export * from "./removals.ts";

@@ -33,7 +33,6 @@ import type {
 } from "./catalog.ts";
 import type { ChangePage, ChangeSubject } from "./changes.ts";
 import type { ConfigEntryInput, ConfigEntryRow } from "./config-entries.ts";
-import { CONSUMER_METHODS } from "./consumers.ts";
 import type { DatacenterCoordinates, NodeCoordinate } from "./coordinate.ts";
 import type {
   CatalogNodeDetails,
@@ -100,6 +99,7 @@ import {
   SERVICE_TAG_PAGES,
 } from "./page-formats.ts";
 import { ANSWER_METHODS } from "./reads/answers.ts";
+import { CONSUMER_METHODS } from "./reads/consumers.ts";
 import type { RemovedCatalogIds } from "./removals.ts";
 import {
   autopilotInputSchema,

@@ -5,6 +5,7 @@ export {
   DENY_ALL,
   type DecidingRule,
 } from "./authorizer.ts";
+export { mayReadSubject } from "./consumer-subjects.ts";
 export { withDenialDetail } from "./denial.ts";
 export {
   type AclGrants,

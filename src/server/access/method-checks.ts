@@ -1,10 +1,10 @@
 import { KvorumError } from "../../lib/util/errors.ts";
+import { mayReadSubject } from "../../model/acl/index.ts";
 import {
   CONFIG_ENTRY_KINDS,
   type ConfigEntryInput,
   type KeySelection,
   type MethodName,
-  mayReadSubject,
   type PreparedQuery,
   REMOTE_EXEC_EVENT,
   type Session,

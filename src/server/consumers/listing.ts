@@ -8,6 +8,7 @@ import {
   type ListedConsumer,
 } from "../../lib/util/consumers.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
+import { mayReadSubject } from "../../model/acl/index.ts";
 import { mayReadSubject } from "../../model/index.ts";
 import { isCurrent, isGranted, isRetryForced, type TrackedConsumer } from "./group.ts";
 import type { VersionReader } from "./versions.ts";

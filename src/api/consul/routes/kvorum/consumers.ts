@@ -1,7 +1,8 @@
 import { type ConsumerReport, type ConsumerSubject } from "../../../../lib/util/consumers.ts";
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { nonNegativeIntSchema, record } from "../../../../lib/util/schema.ts";
-import { consumerReportSchema, mayReadSubject } from "../../../../model/index.ts";
+import { mayReadSubject } from "../../../../model/acl/index.ts";
+import { consumerReportSchema } from "../../../../model/index.ts";
 import { requirePermission } from "../../agent-acl.ts";
 import { createJsonBodyRule, decodeBody, decodeRequest } from "../../body.ts";
 import type { AgentConsumers } from "../../interfaces.ts";

@@ -9,7 +9,7 @@ import {
   MAX_CONSUMER_INPUTS,
   MAX_CONSUMER_TEXT_LENGTH,
   type RolloutState,
-} from "../lib/util/consumers.ts";
+} from "../../lib/util/consumers.ts";
 import {
   booleanSchema,
   list,
@@ -20,10 +20,9 @@ import {
   type Schema,
   stringSchema,
   throwSchemaError,
-} from "../lib/util/schema.ts";
-import type { Authorizer } from "./acl/index.ts";
-import { defineMethod, RPC_TIMEOUT_MS, returns } from "./method.ts";
-import { ACTION, LEADER_QUERY, USAGE_REPORT } from "./method-classes.ts";
+} from "../../lib/util/schema.ts";
+import { defineMethod, RPC_TIMEOUT_MS, returns } from "../method.ts";
+import { ACTION, LEADER_QUERY, USAGE_REPORT } from "../method-classes.ts";
 
 export const MAX_CONSUMERS_PER_AGENT = 256;
 /** How long the leader holds an agent's report if it has no turn to give. */
@@ -42,12 +41,6 @@ export interface AgentConsumer {
 export interface ConsumerTurn {
   readonly id: string;
   readonly request: number;
-}
-
-export function mayReadSubject(authorizer: Authorizer, { Kind, Name }: ConsumerSubject): boolean {
-  return Kind === "prefix"
-    ? authorizer.allowsAnyReadUnder("key", Name)
-    : authorizer.allows(Kind, Name, "read");
 }
 
 function limitLength<T extends { readonly length: number }>(

@@ -9,7 +9,6 @@ import {
 } from "../../lib/util/consumers.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import { mayReadSubject } from "../../model/acl/index.ts";
-import { mayReadSubject } from "../../model/index.ts";
 import { isCurrent, isGranted, isRetryForced, type TrackedConsumer } from "./group.ts";
 import type { VersionReader } from "./versions.ts";
 

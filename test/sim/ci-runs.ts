@@ -67,6 +67,13 @@ const RUNS = {
   ],
 } as const;
 
+/** The events through which CI checks the promises of rollouts. */
+export const ROLLOUT_CHAIN = {
+  seed: 1,
+  kind: "tls",
+  events: ["leader-losses", "consul-imports", "snapshot-restores", "new-names", "power-cuts"],
+} as const;
+
 export type RunGroup = keyof typeof RUNS;
 export const RUN_GROUPS = Object.keys(RUNS) as readonly RunGroup[];
 const SPECIAL_WORLDS: Partial<Record<RunGroup, WorldKind>> = { recoveries: "store", years: "year" };

@@ -25,7 +25,7 @@ it("1,000 consumers take a good change in growing batches, and one takes a bad o
       );
       const fleet = new Fleet(world, api.random, { name: "shop", agents, token: "" });
       const getLeader = () => world.leader() ?? assert.fail("There is no leader");
-      const getLastIndex = (): number | undefined => getLeader().server?.raft.status().appliedIndex;
+      const getAppliedIndex = (): number | undefined => getLeader().server?.raft.status().appliedIndex;
       const countRunning = (release: string): number =>
         fleet.instances.filter(({ program }) => program?.release === release).length;
       const waitUntil = async (isDone: () => boolean): Promise<void> => {
@@ -38,13 +38,14 @@ it("1,000 consumers take a good change in growing batches, and one takes a bad o
         assert.equal((await getLeader().http("PUT", `/v1/kv/${fleet.key}`, { body })).status, 200);
         fleet.readStore();
         reports.resetCalls();
-        return { atMs: scheduler.now, index: getLastIndex() };
+        return { atMs: scheduler.now, index: getAppliedIndex() };
       };
       const describeCost = ({ atMs }: { readonly atMs: number }): string =>
         `${Math.round((scheduler.now - atMs) / 1_000)} s and ${reports.callCount()} reports`;
       await publish("good");
-      await fleet.start();
+      // The first leader waits for consumers too.
       await scheduler.sleep(30_000);
+      await fleet.start();
 
       fleet.onRestart = () => {
         const down = fleet.live.filter(({ program }) => program?.isDownForChange);
@@ -56,24 +57,20 @@ it("1,000 consumers take a good change in growing batches, and one takes a bad o
       };
       const good = await publish("good");
       await waitUntil(() => countRunning(fleet.stored) >= 100);
-      assert.equal(getLastIndex(), good.index);
-      const lost = getLeader();
-      lost.crash(true);
+      assert.equal(getAppliedIndex(), good.index);
+      getLeader().crash(true);
       await waitUntil(() => fleet.findUnsettled() === undefined);
       assert.equal(countRunning(fleet.stored), CONSUMERS);
       assert.ok(fleet.rules.maxDown > CONSUMERS / 8, `${fleet.rules.maxDown} at most were down`);
       t.diagnostic(`The good change took ${describeCost(good)}, ${fleet.rules.maxDown} at a time`);
 
-      lost.start();
-      await scheduler.sleep(30_000);
       const working = fleet.stored;
       const bad = await publish("late-crash");
       await waitUntil(() => fleet.findUnsettled() === undefined);
-      assert.equal(getLastIndex(), bad.index);
+      assert.equal(getAppliedIndex(), bad.index);
       t.diagnostic(`The bad change was undone after ${describeCost(bad)}`);
-      getLeader().crash(true);
-      await waitUntil(() => fleet.rules.listFailures(fleet.stored)[0]?.failures === 2);
-      await waitUntil(() => fleet.findUnsettled() === undefined);
+      await scheduler.sleep(5_000);
+      assert.equal(fleet.rules.violation, undefined);
       assert.equal(fleet.rules.listFailures(fleet.stored).length, 1);
       assert.equal(countRunning(working), CONSUMERS);
       const listed = await getLeader().http("GET", `/v1/consumers?key=${fleet.key}`);

@@ -34,6 +34,8 @@ export { chooseFeatures, createPlan, listChoices } from "./plan.ts";
 /** @public */
 export { planAllPairs, planRollouts, planSample } from "./promises/chains.ts";
 /** @public */
+export { ROLLOUT_PATTERN } from "./promises/decisions/rollouts.ts";
+/** @public */
 export { getKind, KINDS } from "./promises/kinds.ts";
 /** @public */
 export { selectPromises } from "./promises/promises.ts";

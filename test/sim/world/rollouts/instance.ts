@@ -6,7 +6,9 @@ import { loadSettings } from "../../../../src/cli/tool-config/load.ts";
 import { readEnvironmentRules } from "../../../../src/cli/tool-config/program-environment.ts";
 import type { ToolProgram } from "../../../../src/cli/tool-config/tool-program.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { memoizeByObject } from "../../../../src/lib/util/memoize.ts";
 import { SimDisk } from "../../disk/disk.ts";
+import type { SimFile } from "../../disk/file.ts";
 import { SimProcess } from "../../engine/process.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import { NO_FAULTS } from "../../fault-profile.ts";
@@ -15,6 +17,12 @@ import { LocalClient } from "./local-client.ts";
 import { FakeProgram, type ProgramObserver, TRIAL_MS } from "./program.ts";
 
 const RESTART_DELAY_MS = 1_000;
+
+/** A save replaces the file. Its second line is the document's entry. */
+const readRelease = memoizeByObject((file: SimFile): string => {
+  const { Value } = JSON.parse(file.read().toString().split("\n")[1] ?? "");
+  return JSON.parse(Buffer.from(Value, "base64").toString()).release;
+});
 
 export interface InstanceOptions {
   readonly name: string;
@@ -32,8 +40,6 @@ interface Command {
   readonly program: FakeProgram;
   readonly client: LocalClient;
   readonly process: SimProcess;
-  /** The power cuts of its machine before its start. */
-  readonly powerCuts: number;
 }
 
 /** Runs the code of `kvorum env -from` with a fake program, under a service manager. */
@@ -59,9 +65,8 @@ export class Instance {
 
   /** The program of the current command, unless that has died or hangs. */
   get program(): FakeProgram | undefined {
-    const { program, client, powerCuts } = this.#command ?? {};
-    const isLost = client?.isMuted || program?.isUnkillable;
-    return isLost || powerCuts !== this.agent.disk.powerCuts ? undefined : program;
+    const { program, client } = this.#command ?? {};
+    return client?.isMuted || program?.isUnkillable ? undefined : program;
   }
 
   /** The release in the cache file, if there is one. */
@@ -69,13 +74,12 @@ export class Instance {
     const disk = this.#disk;
     const path = `${disk?.dataDir}/settings.json`;
     if (disk?.tree.find(path) === undefined) return undefined;
-    return findRelease(disk.tree.getFile(path).read().toString());
+    return readRelease(disk.tree.getFile(path));
   }
 
   /** Ends the command after a power cut, and starts it when that is due. Call it periodically. */
   supervise(): void {
-    if (this.#command !== undefined && this.#command.powerCuts !== this.agent.disk.powerCuts)
-      this.reboot();
+    if (this.#command?.client.hasLostPower) this.reboot();
     const isDue = this.#world.scheduler.now >= this.#startsAtMs;
     if (this.#command === undefined && isDue && this.agent.run !== undefined) this.#start();
   }
@@ -99,7 +103,7 @@ export class Instance {
 
   /** Makes the command and its program hang, until `reboot`. */
   freeze(): void {
-    if (this.#command !== undefined) this.#command.client.isMuted = true;
+    this.#command?.client.mute();
     this.blockExit();
   }
 
@@ -115,7 +119,6 @@ export class Instance {
       program: new FakeProgram(scheduler, this.#random, observer),
       client: new LocalClient(this.agent, token),
       process: new SimProcess(scheduler, this.name, 0),
-      powerCuts: this.agent.disk.powerCuts,
     };
     this.#command = command;
     if (this.#disk !== undefined) mounts.attach({ disk: this.#disk, process: command.process });
@@ -157,10 +160,4 @@ export class Instance {
     // The fake has the part of a program that `-from` uses.
     return run(client, program as unknown as ToolProgram);
   }
-}
-
-/** Finds a release in a text that has it literally, or in a Base64 string. */
-function findRelease(text: string): string {
-  const decoded = (text.match(/[\w+/]{16,}/g) ?? []).map((it) => Buffer.from(it, "base64"));
-  return /(good|(late-)?crash)-\d+/.exec(`${text} ${decoded.join(" ")}`)?.[0] ?? text;
 }

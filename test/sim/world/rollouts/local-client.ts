@@ -15,8 +15,8 @@ const SILENT_TERMINAL: Terminal = {
 
 /** Reaches its machine's agent at any address, as a client of 127.0.0.1 does. */
 export class LocalClient extends AdvisingClient {
-  /** While set, no request is sent, but the connections stay open. */
-  isMuted = false;
+  #isMuted = false;
+  readonly #powerCuts: number;
   readonly #agent: WorldAgent;
   readonly #token: string;
   readonly #clients = new Map<string, Client>();
@@ -25,6 +25,20 @@ export class LocalClient extends AdvisingClient {
     super({ address: agent.httpAddress, token }, SILENT_TERMINAL);
     this.#agent = agent;
     this.#token = token;
+    this.#powerCuts = agent.disk.powerCuts;
+  }
+
+  get hasLostPower(): boolean {
+    return this.#powerCuts !== this.#agent.disk.powerCuts;
+  }
+
+  get isMuted(): boolean {
+    return this.#isMuted || this.hasLostPower;
+  }
+
+  /** Sends no further request, but leaves the connections open. */
+  mute(): void {
+    this.#isMuted = true;
   }
 
   override async open(
@@ -40,7 +54,7 @@ export class LocalClient extends AdvisingClient {
   }
 
   override [Symbol.dispose](): void {
-    this.isMuted = true;
+    this.mute();
     super[Symbol.dispose]();
     for (const client of this.#clients.values()) client[Symbol.dispose]();
   }

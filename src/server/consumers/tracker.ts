@@ -235,13 +235,17 @@ export class ConsumerTracker implements Disposable {
   };
 
   readonly #sweep = (): void => {
-    const { clock } = this.#options;
+    const { clock, state } = this.#options;
     const now = clock.now();
     for (const [node, agent] of this.#agents) {
       const silenceMs = now - agent.reportedAt;
+      const hasLeft = silenceMs > AGENT_SILENCE_MS && state.catalog.findNode(node) === undefined;
       for (const consumer of agent.consumers.values()) {
         const isGone = consumer.run !== agent.run && now - agent.startedAt > WARM_UP_MS;
-        if (isGone || silenceMs > LOST_CONSUMER_RETENTION_MS) this.#remove(agent, consumer);
+        // A watch ends with its agent, whereas a program keeps running.
+        const hasEnded = hasLeft && consumer.report.Kind === "watch";
+        if (isGone || hasEnded || silenceMs > LOST_CONSUMER_RETENTION_MS)
+          this.#remove(agent, consumer);
         else if (silenceMs > AGENT_SILENCE_MS)
           Object.assign(consumer, { isSilent: true, granted: undefined });
       }

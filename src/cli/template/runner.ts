@@ -144,7 +144,7 @@ export class TemplateRunner implements AsyncDisposable {
     if (isFatal) this.#outcome = "failed";
   }
 
-  /** Credits the last rendering with the newest versions, unless their data differs from its own. */
+  /** Credits the last rendering with the newest versions, unless they have other data. */
   #recordVersions(): void {
     if (this.#needsRendering) return;
     this.#rendered = this.#inputs.versions;

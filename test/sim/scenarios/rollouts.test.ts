@@ -52,6 +52,15 @@ describe("a rollout [slow]", () => {
       assert.equal(listed.json<{ IsComplete: boolean }>().IsComplete, false);
     }));
 
+  it("stays stopped when the stored settings become invalid", () =>
+    runRollout(0, async (rollout) => {
+      const { world, api, fleet, publish } = rollout;
+      await publish("crash");
+      await waitUntilSettled(rollout);
+      await api.delete(`kv/${fleet.key}`);
+      await world.scheduler.sleep(30_000);
+    }));
+
   it("stays stopped when the instances' token is deleted, and their agent restarts", () =>
     runRollout(0, async (rollout) => {
       const { world, api, server, token, publish } = rollout;

@@ -33,12 +33,15 @@ const TURNS: Commitment = {
   name: "rollouts: a change reaches all instances, and stops at most a batch",
   methods: ["Consumers.Report"],
   async prepare(cluster) {
-    const { random } = cluster.site;
-    const batch = random.chance(0.5) ? random.pick([1, 3]) : undefined;
-    const fleet = await deploy(cluster, "turns", 8, batch);
+    const growing = await deploy(cluster, "growing", 8);
+    const fixed = await deploy(cluster, "fixed", 5, 2);
+    const probeGrowing = createProbe(cluster, growing, "good");
+    const probeFixed = createProbe(cluster, fixed, "good");
     return {
-      begin: () => publish(cluster, fleet, "good"),
-      probe: createProbe(cluster, fleet, "good"),
+      async begin() {
+        for (const fleet of [growing, fixed]) await publish(cluster, fleet, "good");
+      },
+      probe: async (...args) => (await probeGrowing(...args)) ?? probeFixed(...args),
     };
   },
 };

@@ -44,6 +44,8 @@ export interface RolloutState {
   /** Whether a turn has caused the program's last start. */
   readonly HasTurn: boolean;
   readonly WantsTurn: boolean;
+  /** Whether the program has failed with the last valid settings. A later problem can hide that. */
+  readonly HasRejected?: boolean | undefined;
   /** Identifies the next turn. It changes whenever a turn is used or no longer wanted. */
   readonly Request: number;
   /** How many instances may restart together, if the operator has chosen that. */

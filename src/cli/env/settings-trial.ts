@@ -114,6 +114,7 @@ export class SettingsTrial implements Disposable {
         Phase: ending === undefined ? phase : endingPhase,
         HasTurn: isTrying && !isStuck,
         WantsTurn: this.#wantsTurn,
+        HasRejected: rejection !== undefined,
         Request: this.#request,
         Batch: turns.batch,
       },

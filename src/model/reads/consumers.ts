@@ -77,6 +77,7 @@ export const consumerReportSchema: Schema<ConsumerReport> = record<ConsumerRepor
       Phase: oneOf("starting", "trial", "proved", "unready"),
       HasTurn: booleanSchema,
       WantsTurn: booleanSchema,
+      HasRejected: optional(booleanSchema),
       Request: nonNegativeIntSchema,
       Batch: optional(nonNegativeIntSchema),
     }),

@@ -78,7 +78,7 @@ function toParticipant(
   return {
     rollout: report.Rollout,
     isCurrent: usesNewest && isCurrent(report, readVersion),
-    hasRejected: report.Problem?.Cause === "rejected",
+    hasRejected: report.Rollout.HasRejected ?? report.Problem?.Cause === "rejected",
     isRetryForced: isRetryForced(consumer),
     isGranted: isGranted(consumer),
   };

@@ -206,7 +206,8 @@ export class ConsumerRegistry implements Disposable {
       const code = error instanceof KvorumError ? error.code : undefined;
       const now = platform.clock.now();
       this.#deniedSince = code === "permission-denied" ? (this.#deniedSince ?? now) : undefined;
-      this.#isRefused = code === "not-found" || now - (this.#deniedSince ?? now) >= DENIAL_GRACE_MS;
+      const isDenied = now - (this.#deniedSince ?? now) >= DENIAL_GRACE_MS;
+      this.#isRefused = code === "not-found" || code === "too-large" || isDenied;
       this.#turns = [];
       const delayMs = this.#isRefused ? REFUSED_RETRY_DELAY_MS : RETRY_DELAY_MS;
       this.#pauseMs = delayMs + platform.random.int(delayMs);

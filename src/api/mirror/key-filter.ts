@@ -1,4 +1,4 @@
-import { type ConsumerSubject, MAX_CONSUMER_INPUTS } from "../../lib/util/consumers.ts";
+import type { ConsumerSubject } from "../../lib/util/consumers.ts";
 import type { InputVersion } from "./consumer-reporter.ts";
 import { type KeySelection, type KeySnapshot, trimLeadingSlashes } from "./key-snapshot.ts";
 
@@ -29,7 +29,7 @@ export class KeyFilter {
 
   /** Whether the selection has too many names to report, so that its prefixes stand for them. */
   get reportsPrefixes(): boolean {
-    return this.keys.size + this.folders.size > MAX_CONSUMER_INPUTS;
+    return this.keys.size + this.folders.size > MAX_PREFIXES;
   }
 
   get subjects(): readonly ConsumerSubject[] {

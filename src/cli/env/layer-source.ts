@@ -86,7 +86,11 @@ export function prepareLayers(context: SourceContext): Omit<Job, "words"> {
       await using _reporter = reporter;
       // From here on, the exit code is the program's, so advice about a request would mislead.
       client.stopAdvising();
-      return await trial.run(getSettings(), isOnce ? undefined : mirror.saved);
+      const code = await trial.run(getSettings(), isOnce ? undefined : mirror.saved);
+      // Otherwise, the change that has ended this process would seem to have no consumer.
+      if (getStatus().Problem?.Cause === "rejected" && !program.stopped.aborted)
+        await reporter?.abandon();
+      return code;
     } catch (error) {
       if (program.stopped.aborted) return program.stopExitCode;
       if (!(error instanceof StatusError)) throw error;

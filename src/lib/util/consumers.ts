@@ -1,7 +1,8 @@
 // Consumers are the programs that follow keys or services, and report which versions they use.
 // The library, the CLI, the UI and the servers share these definitions.
 
-export const MAX_CONSUMER_INPUTS = 64;
+/** Has room for all queries of a template, and for the prefixes of its keys. */
+export const MAX_CONSUMER_INPUTS = 1_100;
 /** The longest name of a consumer, of an instance or of an input, and the longest message. */
 export const MAX_CONSUMER_TEXT_LENGTH = 512;
 /** How often a consumer repeats its report to its agent. */

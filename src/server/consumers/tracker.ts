@@ -139,7 +139,7 @@ export class ConsumerTracker implements Disposable {
     const replaced = [...agent.consumers.values()];
     if (this.#inputCount - countInputs(replaced) + countInputs(consumers) > MAX_TRACKED_INPUTS)
       throw new KvorumError(
-        "unavailable",
+        "too-large",
         `The cluster's consumers have reached the limit of ${MAX_TRACKED_INPUTS} inputs`,
       );
     this.#agents.set(node, agent);

@@ -95,7 +95,7 @@ describe("a rollout of settings [slow]", () => {
     assert.match((await run("kv retry stop", SecretID)).err, /Permission denied/);
     assert.equal((await run("kv retry -wait stop")).code, 0);
     assert.deepEqual(listStarts("stop").slice(5), ["bad", "bad", "bad"]);
-    assert.equal(await listProblems(), null);
+    assert.doesNotMatch(String(await listProblems()), /stop/);
   });
 
   it("returns to the saved settings if a start fails with the stored ones", async (t) => {
@@ -108,6 +108,18 @@ describe("a rollout of settings [slow]", () => {
     const second = start(t, "saved", ROOT, options);
     await until("the program is back", () => listStarts("saved").length === 3);
     assert.deepEqual([listStarts("saved"), second.code], [["1", "bad", "1"], undefined]);
+  });
+
+  it("fails a wait if the program fails with the previous settings too", async (t) => {
+    await run('kv put dead {"a":1}');
+    const script = '[ -e "$0" ] && exit 4; touch "$0"; exec sleep 600';
+    const options = ["-from=dead", "-wait=0s", "-trial=500ms"];
+    const words = ["--", "sh", "-c", script, join(directory, "dead")];
+    const command = startCommand(t, ["env", ...options, ...words], getEnv());
+    await waitUntilCurrent("dead", 1);
+    await run('kv put dead {"a":2}');
+    await until("the command ends", () => command.code === 4);
+    assert.match((await run('kv put -wait dead {"a":2}')).err, /0 of 1 .*\n.*exit status 4/);
   });
 
   it("reports a token that is deleted while its program runs", async (t) => {

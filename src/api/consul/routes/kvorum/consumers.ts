@@ -106,9 +106,9 @@ async function authorizeNewInputs(
   { Inputs }: ConsumerReport,
   known: ConsumerReport | undefined,
 ): Promise<void> {
-  const added = Inputs.filter(
-    ({ Kind, Name }) => !known?.Inputs.some((it) => it.Kind === Kind && it.Name === Name),
-  );
+  const getId = ({ Kind, Name }: ConsumerSubject): string => `${Kind} ${Name}`;
+  const authorized = new Set(known?.Inputs.map(getId));
+  const added = Inputs.filter((input) => !authorized.has(getId(input)));
   if (Inputs.length === 0) throw new BadRequestError("A consumer needs at least one input");
   if (added.length === 0) return;
   const authorizer = await access.authorizer(call.token);

@@ -1,8 +1,10 @@
 // The option `-wait`, with which a write waits until the programs that use it have the change.
+
 import {
   type Client,
   isTransient,
   listConsumers,
+  loadClock,
   sleepUnlessAborted,
 } from "../api/client/index.ts";
 import {
@@ -82,13 +84,14 @@ async function waitForRollout(
   { flags, terminal }: CommandContext,
 ): Promise<number> {
   const timeoutMs = (flags.number("wait-timeout") ?? DEFAULT_TIMEOUT_MS * NS_PER_MS) / NS_PER_MS;
-  const deadline = performance.now() + timeoutMs;
+  const clock = await loadClock();
+  const deadline = clock.now() + timeoutMs;
   const targets = new Map<string, number>();
   let shown = "";
   let failingSince: number | undefined;
   for (;;) {
     const verdict = await fetchVerdict(client, subjects, targets);
-    const now = performance.now();
+    const now = clock.now();
     const { isDone = false, failed = [], pending = [], doneCount = 0 } = verdict ?? {};
     const count = doneCount + failed.length + pending.length;
     if (isDone) {

@@ -21,7 +21,6 @@ export {
 } from "./client.ts";
 export { listConsumers, retryConsumers } from "./consumers.ts";
 export {
-  createDenialError,
   createHiddenPartError,
   findHiddenPart,
   type HiddenPart,

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { hostname } from "node:os";
+import { describeOwnProcess } from "../../lib/platform/dial/index.ts";
 import { combineSignals } from "../../lib/util/async/abort.ts";
 import {
   CONSUMER_HEARTBEAT_MS,
@@ -168,7 +168,7 @@ export class ConsumerReporter implements AsyncDisposable {
   }
 
   #buildReport({ Inputs, Problem, Rollout }: ConsumerStatus): ConsumerReport {
-    const { kind, name, instance = `${hostname()}:${process.pid}` } = this.#options;
+    const { kind, name, instance = describeOwnProcess().instance } = this.#options;
     const shorten = (text: string): string => text.slice(0, MAX_CONSUMER_TEXT_LENGTH);
     const fitting = Inputs.filter(({ Name }) => Name.length <= MAX_CONSUMER_TEXT_LENGTH);
     return {

@@ -1,5 +1,5 @@
 // What `maint -wait` needs to know before it can wait for the consumers of services.
-import { type Client, sleepUnlessAborted } from "../../api/client/index.ts";
+import { type Client, loadClock, sleepUnlessAborted } from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asJsonObject, asJsonObjects, asString } from "../../lib/util/json.ts";
 import { isMaintenanceCheck } from "../../model/index.ts";
@@ -29,8 +29,9 @@ export async function findAffectedServices(
 /** Resolves once the catalog shows the change, which an agent may sync after it has responded. */
 export async function waitForCatalog(client: Client, node: string, flags: FlagSet): Promise<void> {
   const id = flags.string("service").toLowerCase();
-  const deadline = performance.now() + SYNC_TIMEOUT_MS;
-  while (performance.now() < deadline) {
+  const clock = await loadClock();
+  const deadline = clock.now() + SYNC_TIMEOUT_MS;
+  while (clock.now() < deadline) {
     const checks = asJsonObjects(
       await client.json("GET", `/v1/health/node/${encodeURIComponent(node)}`),
     );

@@ -23,7 +23,9 @@ export const kvWatchersCommand: Command = {
     const list = await listConsumers(client, prefix === undefined ? undefined : toSubject(prefix));
     if (!list.IsComplete) terminal.error("The leader is new, so some programs may be missing");
     const rows = list.Consumers.map(formatRow).sort((a, b) => (a.join() < b.join() ? -1 : 1));
-    return printResult({ flags, terminal }, list.Consumers as unknown as JsonValue, [formatColumns([HEADER, ...rows])]);
+    return printResult({ flags, terminal }, list.Consumers as unknown as JsonValue, [
+      formatColumns([HEADER, ...rows]),
+    ]);
   }),
 };
 

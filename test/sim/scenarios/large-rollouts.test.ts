@@ -25,7 +25,8 @@ it("1,000 consumers take a good change in growing batches, and one takes a bad o
       );
       const fleet = new Fleet(world, api.random, { name: "shop", agents, token: "" });
       const getLeader = () => world.leader() ?? assert.fail("There is no leader");
-      const getAppliedIndex = (): number | undefined => getLeader().server?.raft.status().appliedIndex;
+      const getAppliedIndex = (): number | undefined =>
+        getLeader().server?.raft.status().appliedIndex;
       const countRunning = (release: string): number =>
         fleet.instances.filter(({ program }) => program?.release === release).length;
       const waitUntil = async (isDone: () => boolean): Promise<void> => {

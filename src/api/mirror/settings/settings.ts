@@ -1,5 +1,5 @@
-import { basename } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { describeOwnProcess } from "../../../lib/platform/dial/index.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { dropSpelling } from "../../../lib/util/encoding/spelled-json.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
@@ -128,7 +128,7 @@ export async function mirrorSettings<T>(
   );
   reporter = new ConsumerReporter(client, {
     kind: "library",
-    name: options.name ?? basename(process.argv[1] ?? process.title),
+    name: options.name ?? describeOwnProcess().name,
     datacenter: options.datacenter,
     getStatus: () => describeMirror(mirror),
   });

@@ -14,7 +14,8 @@ export function selectOldest(versions: Versions): Versions {
     same.reduce((a, b) => {
       if (a.Version === b.Version) return a;
       // An absence has no index, so it can be either the older or the newer state.
-      return { ...a, Version: Math.max(UNKNOWN_VERSION, Math.min(a.Version, b.Version)) };
+      const Version = Math.max(UNKNOWN_VERSION, Math.min(a.Version, b.Version));
+      return { Kind: a.Kind, Name: a.Name, Version };
     }),
   );
 }

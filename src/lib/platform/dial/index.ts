@@ -11,6 +11,7 @@ export {
   getRootCause,
 } from "./go-errors.ts";
 export { systemResolver } from "./names/resolver.ts";
+export { describeOwnProcess } from "./process-identity.ts";
 export { appendProxyHint, buildBasicAuthorization, getProxyForUrl } from "./proxy.ts";
 export { stopListening } from "./stop-listening.ts";
 export { loadSystemCas } from "./system-cas.ts";

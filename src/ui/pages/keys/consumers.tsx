@@ -125,7 +125,8 @@ function describeError({ State, Problem }: ListedConsumer): string {
 }
 
 function compareConsumers(a: ListedConsumer, b: ListedConsumer): number {
-  const getName = ({ Name, Node, Instance }: ListedConsumer): string => `${Name} ${Node} ${Instance}`;
+  const getName = ({ Name, Node, Instance }: ListedConsumer): string =>
+    `${Name} ${Node} ${Instance}`;
   const byState = STATE_ORDER.indexOf(a.State) - STATE_ORDER.indexOf(b.State);
   return byState || getName(a).localeCompare(getName(b));
 }

@@ -50,7 +50,9 @@ describe("the signals of consul-template and envconsul [slow]", () => {
       await until("the reload fails", () => /Failed to reload.*colour/.test(program.log()));
       site.save("conf", formatConfig(2).replace(source, unreadable));
       program.signal("SIGHUP");
-      await until("the keys are missed", () => /Failed to reload.*(nowhere|datacenter)/.test(program.log()));
+      await until("the keys are missed", () =>
+        /Failed to reload.*(nowhere|datacenter)/.test(program.log()),
+      );
       site.save("conf", formatConfig(2));
       program.signal("SIGHUP");
       await site.waitFor("start 1\nTERM\nstart 2\n", "events");

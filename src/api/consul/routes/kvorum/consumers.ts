@@ -1,4 +1,4 @@
-import { type ConsumerReport, type ConsumerSubject } from "../../../../lib/util/consumers.ts";
+import type { ConsumerReport, ConsumerSubject } from "../../../../lib/util/consumers.ts";
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { nonNegativeIntSchema, record } from "../../../../lib/util/schema.ts";
 import { mayReadSubject } from "../../../../model/acl/index.ts";

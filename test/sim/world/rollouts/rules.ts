@@ -48,6 +48,12 @@ export class RolloutRules {
     return [...(this.#attempts.get(release)?.values() ?? [])].filter(({ failures }) => failures);
   }
 
+  /** Reports whether a command that has failed with a release still runs. */
+  hasLiveFailure(release: string): boolean {
+    const attempts = [...(this.#attempts.get(release) ?? [])];
+    return attempts.some(([program, it]) => it.failures > 0 && it.instance.program === program);
+  }
+
   /** Starts afresh with a release that a write or a restore has put in the store. */
   noteStored(release: string): void {
     this.#attempts.delete(release);

@@ -127,6 +127,8 @@ const RETRY_COMMAND: Commitment = {
     const fleet = await deploy(cluster, "retried", 2);
     await publish(cluster, fleet, "crash");
     const control = async (agent: WorldAgent): Promise<Finding> => {
+      // The leader lists a killed instance until it has missed it, but that one cannot try again.
+      if (!fleet.rules.hasLiveFailure(fleet.stored)) return unsure("the failed instance has died");
       const listed = await agent.http("GET", `/v1/consumers?key=${fleet.key}`);
       const list = listed.status === 200 ? listed.json<ConsumerList>() : undefined;
       if (!list?.IsComplete || !list.Consumers.some(({ State }) => State === "failed"))

@@ -12,6 +12,8 @@ import {
 
 /** A consumer has lost contact once it has missed two heartbeats. */
 const CONSUMER_SILENCE_MS = 2.5 * CONSUMER_HEARTBEAT_MS;
+/** How long a consumer that has ended with a failure stays listed, which covers its next start. */
+const ENDED_RETENTION_MS = 120_000;
 /** Collects the reports of consumers that change together. */
 const REPORT_DELAY_MS = 20;
 const RETRY_DELAY_MS = 1_000;
@@ -75,7 +77,10 @@ export class ConsumerRegistry implements Disposable {
     known?.wake?.();
     const { clock } = this.#options.platform;
     const times = { startedAt: known?.startedAt ?? clock.now(), reportedAt: clock.now() };
-    const timer = clock.after(CONSUMER_SILENCE_MS, () => this.#lose(id));
+    if (report.HasEnded) this.#removeEnded(report);
+    const timer = report.HasEnded
+      ? clock.after(ENDED_RETENTION_MS, () => this.remove(id))
+      : clock.after(CONSUMER_SILENCE_MS, () => this.#lose(id));
     this.#consumers.set(id, {
       report,
       sequence,
@@ -142,6 +147,12 @@ export class ConsumerRegistry implements Disposable {
     if (id !== undefined) this.remove(id);
     else if (isFull)
       throw new BadRequestError(`An agent can have at most ${MAX_CONSUMERS_PER_AGENT} consumers`);
+  }
+
+  /** Keeps a program that fails again and again from filling the list. */
+  #removeEnded({ Kind, Name }: ConsumerReport): void {
+    for (const [id, { report }] of this.#consumers)
+      if (report.HasEnded && report.Kind === Kind && report.Name === Name) this.remove(id);
   }
 
   #lose(id: string): void {

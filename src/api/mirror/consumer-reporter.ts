@@ -109,7 +109,7 @@ export class ConsumerReporter implements AsyncDisposable {
     this.#stop.abort();
     await this.#running;
     this.#isListed = false;
-    const Report = this.#buildReport(this.#options.getStatus());
+    const Report = { ...this.#buildReport(this.#options.getStatus()), HasEnded: true };
     if (Report.Inputs.length === 0) return;
     const body = JSON.stringify({ Sequence: ++this.#sequence, Report });
     const query = { dc: this.#options.datacenter };

@@ -239,7 +239,12 @@ export class SettingsTrial implements Disposable {
       log(`The program failed with the saved settings (${reason}). Using the stored ones`);
       return { settings: this.#latest, fallback: undefined, cause: "first", phase };
     }
-    if (fallback === undefined || !differ(fallback.variables, settings.variables)) return undefined;
+    if (fallback === undefined || !differ(fallback.variables, settings.variables)) {
+      // After a reboot, this is all that tells the other instances not to try the settings.
+      if (turns && start.phase !== "proved" && !hasChange && this.#rejection === undefined)
+        this.#reject(`The program failed before it had proved its settings (${reason})`);
+      return undefined;
+    }
     const names = formatNames(listChangedNames(fallback.variables, settings.variables));
     const message = `The program failed after a change of ${names} (${reason})`;
     log(`${message}. Using the previous settings`);

@@ -62,6 +62,8 @@ export interface ConsumerReport {
   readonly Inputs: readonly ConsumerInput[];
   readonly Problem?: ConsumerProblem | undefined;
   readonly Rollout?: RolloutState | undefined;
+  /** Set in the last report of a consumer that its `Problem` has ended. */
+  readonly HasEnded?: boolean | undefined;
 }
 
 export type ConsumerState =
@@ -73,7 +75,7 @@ export type ConsumerState =
   | "failed"
   | "no-contact";
 
-export interface ListedConsumer extends Omit<ConsumerReport, "Inputs" | "Rollout"> {
+export interface ListedConsumer extends Omit<ConsumerReport, "Inputs" | "Rollout" | "HasEnded"> {
   readonly Node: string;
   /** `Stored` is the version in the store. */
   readonly Inputs: readonly (ConsumerInput & { readonly Stored: number })[];
@@ -135,7 +137,10 @@ export function judgeRollout(
     const isUnproved = State === "waiting" || State === "starting" || State === "trial";
     // A failure with earlier data says nothing about this change, which may be its fix.
     const isStuck = State === "failed" && (Problem?.Cause === "denied" || hasReached("Seen"));
-    if (hasReached("InUse") && !isUnproved) doneCount++;
+    // A program that had no earlier settings has failed with those that it reports as in use.
+    const rejectsOwn =
+      isStuck && Problem?.Cause === "rejected" && Inputs.every(({ InUse, Seen }) => InUse === Seen);
+    if (hasReached("InUse") && !isUnproved && !rejectsOwn) doneCount++;
     else if (isStuck || State === "no-contact") failed.push(consumer);
     else pending.push(consumer);
   }

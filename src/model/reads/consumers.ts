@@ -72,6 +72,7 @@ export const consumerReportSchema: Schema<ConsumerReport> = record<ConsumerRepor
   Problem: optional(
     record<ConsumerProblem>({ Cause: oneOf(...CONSUMER_CAUSES), Message: textSchema }),
   ),
+  HasEnded: optional(booleanSchema),
   Rollout: optional(
     record<RolloutState>({
       Phase: oneOf("starting", "trial", "proved", "unready"),

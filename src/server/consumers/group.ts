@@ -28,6 +28,19 @@ export function isCurrent({ Inputs }: ConsumerReport, readVersion: VersionReader
   return Inputs.every((input) => isVersionCurrent(input.InUse, readVersion(input)));
 }
 
+/** Reports whether a consumer has read the stored versions of all its inputs. */
+function hasSeenStored({ Inputs }: ConsumerReport, readVersion: VersionReader): boolean {
+  return Inputs.every((input) => isVersionCurrent(input.Seen, readVersion(input)));
+}
+
+/** Reports whether a consumer has ended, and a change or a retry has superseded its failure. */
+export function isOutdated(consumer: TrackedConsumer, readVersion: VersionReader): boolean {
+  const { report } = consumer;
+  return (
+    report.HasEnded === true && (isRetryForced(consumer) || !hasSeenStored(report, readVersion))
+  );
+}
+
 export function isGranted({ granted, report }: TrackedConsumer): boolean {
   return granted !== undefined && granted === report.Rollout?.Request;
 }
@@ -49,10 +62,12 @@ export class RolloutGroup {
       return participant === undefined ? [] : [{ ...participant, consumer }];
     });
     const versions = participants[0]?.consumer.report.Inputs.map(readVersion).join() ?? "";
-    const rejectsStored = ({ consumer, hasRejected }: (typeof participants)[number]): boolean =>
-      hasRejected &&
-      consumer.report.Inputs.every((input) => isVersionCurrent(input.Seen, readVersion(input)));
-    if (participants.some(rejectsStored)) this.#rejection = { versions, at: now };
+    const rejectsStored = (consumer: TrackedConsumer): boolean => {
+      const { report, isSilent } = consumer;
+      if (isSilent || isOutdated(consumer, readVersion)) return false;
+      return hasRejected(report) && hasSeenStored(report, readVersion);
+    };
+    if ([...this.members].some(rejectsStored)) this.#rejection = { versions, at: now };
     else if (participants.some(hasProved)) this.forgetRejection();
     const isHeld =
       this.#rejection?.versions === versions && now - this.#rejection.at < REJECTION_MEMORY_MS;
@@ -67,18 +82,22 @@ export class RolloutGroup {
   }
 }
 
+function hasRejected({ Rollout, Problem }: ConsumerReport): boolean {
+  return Rollout?.HasRejected ?? Problem?.Cause === "rejected";
+}
+
 function toParticipant(
   consumer: TrackedConsumer,
   readVersion: VersionReader,
 ): Participant | undefined {
   const { report, isSilent } = consumer;
-  if (isSilent || report.Rollout === undefined) return undefined;
+  if (isSilent || report.HasEnded || report.Rollout === undefined) return undefined;
   // A restore brings back an older index, which the version in use would seem to include.
   const usesNewest = report.Inputs.every(({ InUse, Seen }) => InUse === Seen);
   return {
     rollout: report.Rollout,
     isCurrent: usesNewest && isCurrent(report, readVersion),
-    hasRejected: report.Rollout.HasRejected ?? report.Problem?.Cause === "rejected",
+    hasRejected: hasRejected(report),
     isRetryForced: isRetryForced(consumer),
     isGranted: isGranted(consumer),
   };

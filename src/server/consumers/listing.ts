@@ -18,6 +18,7 @@ export function getConsumerState(
 ): ConsumerState {
   const { report, isSilent } = consumer;
   const { Rollout, Problem } = report;
+  if (report.HasEnded) return "failed";
   if (isSilent) return "no-contact";
   if (isGranted(consumer)) return "starting";
   if (isRetryForced(consumer)) return "waiting";

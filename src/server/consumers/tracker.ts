@@ -14,7 +14,7 @@ import {
   type MethodRequest,
 } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
-import { getGroupKey, isGranted, RolloutGroup, type TrackedConsumer } from "./group.ts";
+import { getGroupKey, isGranted, isOutdated, RolloutGroup, type TrackedConsumer } from "./group.ts";
 import {
   AGENT_SILENCE_MS,
   MAX_TRACKED_INPUTS,
@@ -114,7 +114,7 @@ export class ConsumerTracker implements Disposable {
       this.#planSoon(group);
       if (isSilent || report.Problem?.Cause !== "rejected") continue;
       count++;
-      if (!report.Rollout?.HasTurn) consumer.forced = report.Rollout?.Request;
+      if (report.HasEnded || !report.Rollout?.HasTurn) consumer.forced = report.Rollout?.Request;
     }
     return count;
   }
@@ -198,8 +198,11 @@ export class ConsumerTracker implements Disposable {
   }
 
   #select(subject: ConsumerSubject | undefined): readonly TrackedConsumer[] {
+    const readVersion = createVersionReader(this.#options.state);
+    const isListed = (consumer: TrackedConsumer): boolean =>
+      !consumer.hasMoved && !isOutdated(consumer, readVersion);
     const all = [...this.#agents.values()].flatMap(({ consumers }) =>
-      [...consumers.values()].filter(({ hasMoved }) => !hasMoved),
+      [...consumers.values()].filter(isListed),
     );
     if (subject === undefined) return all;
     return all.filter(({ report }) => report.Inputs.some((it) => doSubjectsOverlap(it, subject)));

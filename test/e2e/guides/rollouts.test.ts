@@ -76,10 +76,8 @@ class Site {
     await machine.run("sh start.sh >> shop.log 2>&1 &");
     const hasCrashed = async () => (await countLogLines(machine, "ValueError")) > crashCount;
     await until("the instance crashes again", hasCrashed, TIMEOUT_MS, POLL_MS);
-    // The reboot can take the leader's memory of the failure too, so one other instance may try.
-    const others = this.#servers.filter((other) => other !== machine);
-    const restarts = await Promise.all(others.map((other) => countLogLines(other, "Restarting")));
-    assert.ok(restarts.includes(0), "Every instance has tried the bad change");
+    for (const other of this.#servers)
+      if (other !== machine) assert.equal(await countLogLines(other, "Restarting"), 0);
   }
 
   /** Kills the leader during the first trial of a rollout, and starts it again after the election. */

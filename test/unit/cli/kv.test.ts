@@ -308,11 +308,12 @@ describe("kv export and import", () => {
   const exported = `[\n\t{\n\t\t"key": "d/",\n\t\t"flags": 0,\n\t\t"value": ""\n\t},\n\t{\n\t\t"key": "d/x\\u0026",\n\t\t"flags": 18446744073709551615,\n\t\t"value": "MQ=="\n\t}\n]\n`;
 
   it("exports entries, including directory keys, in Consul's import format", async () => {
+    const access = { request: "GET /v1/changes/access?prefix=d", answer: "{}" };
     const response = `[{"Key":"d/","Flags":0,"Value":null},{"Key":"d/x&","Flags":18446744073709551615,"Value":"MQ=="}]`;
     assert.equal(
       (
         await runWithAgent(
-          [{ request: "GET /v1/kv/d?expiry=&recurse=", answer: response }],
+          [{ request: "GET /v1/kv/d?expiry=&recurse=", answer: response }, access],
           ["kv", "export", "/d"],
         )
       ).out,
@@ -321,7 +322,7 @@ describe("kv export and import", () => {
     assert.equal(
       (
         await runWithAgent(
-          [{ request: "GET /v1/kv/d?expiry=&recurse=", status: 404 }],
+          [{ request: "GET /v1/kv/d?expiry=&recurse=", status: 404 }, access],
           ["kv", "export", "d"],
         )
       ).out,

@@ -122,6 +122,16 @@ describe("a rollout of settings [slow]", () => {
     assert.match((await run('kv put -wait dead {"a":2}')).err, /0 of 1 .*\n.*exit status 4/);
   });
 
+  it("lists an instance that has failed at its start, until the settings change", async (t) => {
+    await run('kv put boot {"a":"bad"}');
+    const command = start(t, "boot", ROOT, ["-trial=1m"]);
+    await until("the command ends", () => command.code === 7);
+    await until("status names it", async () => /consumer\/boot/.test(String(await listProblems())));
+    assert.match((await run('kv put -wait boot {"a":"bad"}')).err, /before it had proved/);
+    assert.equal((await run('kv put -wait boot {"a":1}')).code, 0);
+    assert.doesNotMatch(String(await listProblems()), /boot/);
+  });
+
   it("reports a token that is deleted while its program runs", async (t) => {
     await run('kv put revoked {"a":1}');
     const { AccessorID, SecretID } = await createReader("revoked");

@@ -223,7 +223,8 @@ describe("kv get", () => {
         answer: JSON.stringify([{ Allow }]),
       };
       const access = { request: "GET /v1/changes/access?prefix=app", status: 404 };
-      const { code, err } = await run(["kv", "get", "-keys", "app"], empty, access, check);
+      const keys = { request: "GET /v1/kv/app?keys=", status: 404 };
+      const { code, err } = await run(["kv", "get", "-keys", "app"], empty, access, keys, check);
       assert.deepEqual([code, err.startsWith("ACLs may hide")], [0, !Allow]);
     }
   });

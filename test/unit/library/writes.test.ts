@@ -61,7 +61,7 @@ const READS = [
   /^(health|status)\./,
   /\.(get|list\w*|keys\w*|stream\w+|expiry|versions|checkWriteAccess)$/,
   /\.(members|services?|checks|datacenters|nodes?|tasks)$/,
-  /^(resolve|watch\w*|mirror\w*|withToken)$/,
+  /^(resolve|listWatchers|watch\w*|mirror\w*|withToken)$/,
 ];
 
 /** Returns the methods of the client and of its APIs, without those that send raw requests. */

@@ -94,6 +94,11 @@ async function waitForRollout(
     const now = clock.now();
     const { isDone = false, failed = [], pending = [], doneCount = 0 } = verdict ?? {};
     const count = doneCount + failed.length + pending.length;
+    if (verdict?.isSuperseded)
+      return failCommand(
+        terminal,
+        "Error! A later write has replaced the change during its rollout",
+      );
     if (isDone) {
       terminal.print(
         count === 0

@@ -38,6 +38,7 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
     open,
   ],
   [/^GET \/v1\/kv-history\/| \/v1\/kv-history\/(restore|undo)\//, open],
+  [/ \/v1\/(consumers?|agent\/catalog-access)(\/|$)/, open],
   [/^GET \/(livez|readyz)$/, open],
   [/ \/v1\/internal\/(ui|acl)\//, open],
   [/ \/v1\/acl\/(login|logout|replication|token\/self)$/, open],
@@ -54,7 +55,7 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
   [/ \/v1\/operator\/keyring$/, admin],
   // Routes that manage the store. The servers refuse a snapshot with workloads to other callers.
   [/ \/v1\/(acl|operator|snapshot|kv-history|notify)(\/|$)| \/debug\//, operator],
-  [/ \/v1\/agent\/(monitor|reload|join|force-leave|leave|token|watchers)(\/|$)/, operator],
+  [/ \/v1\/agent\/(monitor|reload|join|force-leave|leave|token)(\/|$)/, operator],
   [/ \/v1\/backup\/directory(\/|$)/, operator],
 ];
 

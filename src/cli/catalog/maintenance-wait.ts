@@ -15,10 +15,10 @@ export async function findAffectedServices(
 ): Promise<{ readonly node: string; readonly names: readonly string[] }> {
   const node = flags.string("node") || (await fetchOwnName(client));
   const id = flags.string("service").toLowerCase();
-  const found = await client.json("GET", `/v1/catalog/node/${encodeURIComponent(node)}`);
-  const instances = Object.values(asJsonObject(asJsonObject(found)["Services"])).map(asJsonObject);
+  const found = await client.json("GET", `/v1/catalog/node-services/${encodeURIComponent(node)}`);
+  const instances = asJsonObjects(asJsonObject(found)["Services"]);
   const affected = instances.filter(({ ID }) => id === "" || asString(ID).toLowerCase() === id);
-  if (found === null || (id !== "" && affected.length === 0))
+  if (!asJsonObject(found)["Node"] || (id !== "" && affected.length === 0))
     throw new KvorumError(
       "not-found",
       "Nothing was changed, because -wait cannot find the target in the catalog. The token needs read access to its node and its service",

@@ -3,6 +3,8 @@ import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 const PROBE_INTERVAL_MS = 500;
 /** How long a program may take to become ready, unless its trial is longer. */
 const READY_TIMEOUT_MS = 300_000;
+/** How long a program that has been ready may stop being so during its trial. */
+const RELAPSE_TIMEOUT_MS = 30_000;
 
 /** Resolves with `undefined` if the program is ready, and otherwise with the reason. */
 export type ReadinessProbe = (signal: AbortSignal) => Promise<string | undefined>;
@@ -40,18 +42,22 @@ export class ProgramTrial implements Disposable {
 
   async #run(): Promise<void> {
     const { signal } = this.#ended;
-    const probe = this.#rules.createProbe?.();
-    if (probe !== undefined && (await this.#waitUntilReady(probe))) this.#observer.onPhase("trial");
-    await sleepUnlessAborted(this.#clock, this.#rules.trialMs, signal);
-    // A program can fail without exiting.
-    if (probe !== undefined) await this.#waitUntilReady(probe);
+    const { trialMs, createProbe } = this.#rules;
+    const probe = createProbe?.();
+    if (probe === undefined) await sleepUnlessAborted(this.#clock, trialMs, signal);
+    else if (await this.#waitUntilReady(probe, Math.max(READY_TIMEOUT_MS, trialMs))) {
+      this.#observer.onPhase("trial");
+      const endsAt = this.#clock.now() + trialMs;
+      // A program can fail without exiting.
+      while (await this.#waitUntilReady(probe, RELAPSE_TIMEOUT_MS))
+        if (this.#clock.now() >= endsAt) break;
+    }
     if (!signal.aborted) this.#observer.onPhase("proved");
   }
 
   /** Returns false if the program has ended first. */
-  async #waitUntilReady(probe: ReadinessProbe): Promise<boolean> {
+  async #waitUntilReady(probe: ReadinessProbe, timeoutMs: number): Promise<boolean> {
     const { signal } = this.#ended;
-    const timeoutMs = Math.max(READY_TIMEOUT_MS, this.#rules.trialMs);
     let reason: string | undefined = "no response";
     using _deadline = this.#clock.after(timeoutMs, () => {
       if (!signal.aborted)

@@ -59,6 +59,8 @@ interface Start {
   /** `turn` and `first` try settings. `saved` and `reverted` use settings that have worked. */
   readonly cause: "first" | "saved" | "turn" | "reverted";
   phase: RolloutState["Phase"];
+  /** Set if a change has ended the previous program. */
+  readonly isRestart?: true;
   /** Set once the program has been told to exit. */
   ending?: Ending;
   /** Set if it has not done so in time. */
@@ -228,13 +230,23 @@ export class SettingsTrial implements Disposable {
     if (exit.isRestartDue && ending?.kind !== "failure") {
       // A change that has arrived since the turn needs its own, or a whole batch would try it.
       const next = turns && ending && hasChange ? ending.next : this.#latest;
-      return { settings: next, fallback: fallback ?? settings, cause: "turn", phase };
+      return {
+        settings: next,
+        fallback: fallback ?? settings,
+        cause: "turn",
+        phase,
+        isRestart: true,
+      };
     }
-    if (exit.kind === "done" && ending?.kind !== "failure") {
+    // A job may end at any time, but a program that was restarted or that has a probe must stay up.
+    const isService = start.isRestart === true || this.#options.createProbe !== undefined;
+    const isTooEarly = turns !== undefined && isService && start.phase !== "proved";
+    if (exit.kind === "done" && ending?.kind !== "failure" && !isTooEarly) {
       onConfirmed(settings.variables);
       return undefined;
     }
-    const reason = ending?.kind === "failure" ? ending.reason : "reason" in exit && exit.reason;
+    const exitReason = exit.kind === "done" ? "exit status 0" : exit.reason;
+    const reason = ending?.kind === "failure" ? ending.reason : exitReason;
     if (cause === "saved" && start.phase !== "proved" && hasChange) {
       log(`The program failed with the saved settings (${reason}). Using the stored ones`);
       return { settings: this.#latest, fallback: undefined, cause: "first", phase };

@@ -5,9 +5,11 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { printResult, runWithClient } from "../command-helpers.ts";
 import { escapeToSingleLine } from "../escape.ts";
+import { explainEmptyPrefix } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG } from "../json-format.ts";
 import { describeFailure, prepareRolloutWait, WAIT_FLAGS } from "../rollout-wait.ts";
 import { formatColumns } from "../table.ts";
+import { ALL_KEYS_FLAG } from "./whole-store.ts";
 
 const HEADER = ["Program", "Node", "Instance", "State", "Inputs", "In Use", "Stored", "Error"];
 const MAX_SHOWN_INPUTS = 3;
@@ -22,6 +24,7 @@ export const kvWatchersCommand: Command = {
     const [prefix] = flags.rest;
     const list = await listConsumers(client, prefix === undefined ? undefined : toSubject(prefix));
     if (!list.IsComplete) terminal.error("The leader is new, so some programs may be missing");
+    if (list.Consumers.length === 0) await explainEmptyPrefix(client, terminal, prefix ?? "");
     const rows = list.Consumers.map(formatRow).sort((a, b) => (a.join() < b.join() ? -1 : 1));
     return printResult({ flags, terminal }, list.Consumers as unknown as JsonValue, [
       formatColumns([HEADER, ...rows]),
@@ -34,7 +37,7 @@ export const kvRetryCommand: Command = {
   writes: true,
   help: "Lets the programs that have failed with the settings under PREFIX try them again now, for example after you have repaired their database. One instance goes first.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
-  flags: WAIT_FLAGS,
+  flags: [ALL_KEYS_FLAG, ...WAIT_FLAGS],
   run: runWithClient("Error", async (client, flags, terminal) => {
     const subject = toSubject(flags.rest[0] ?? "");
     const wait = await prepareRolloutWait(client, { flags, terminal }, subject);

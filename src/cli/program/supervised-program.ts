@@ -10,6 +10,7 @@ import {
   realClock,
   SystemRandom,
   sendSignal,
+  sleepUnlessAborted,
   Watchdog,
 } from "../../lib/platform/index.ts";
 import { type ChildProcessResult, SIGNAL_EXIT_BASE } from "../child.ts";
@@ -19,6 +20,9 @@ import { type LaunchedProgram, launchProgram } from "./launch.ts";
 import { type Delivery, SignalRelay } from "./signal-relay.ts";
 
 const EXIT_REQUESTS: readonly NodeJS.Signals[] = ["SIGINT", "SIGQUIT", "SIGTERM"];
+/** How long after its start a program may take to install the handler of its reload signal. */
+const HANDLER_WAIT_MS = 30_000;
+const HANDLER_POLL_MS = 100;
 
 export interface ProgramOptions {
   /** The executable and its arguments. No shell reads them. */
@@ -57,7 +61,10 @@ interface Instance {
   readonly child: LaunchedProgram;
   readonly tree: ProcessTree;
   readonly watchdog: Watchdog;
+  readonly startedAt: number;
   hasEnded: boolean;
+  /** Set while a reload waits for the program to install its handler. */
+  isReloadDue?: boolean;
   /** Resolves when the program and its descendants have exited. */
   stopping?: Promise<void>;
 }
@@ -148,7 +155,13 @@ export class SupervisedProgram implements Disposable {
     if (child.pid !== undefined) tree.add(child.pid);
     watchdog.updateTree();
     if (this.#deadline !== undefined) watchdog.setDeadline(this.#deadline);
-    return await this.#supervise({ child, tree, watchdog, hasEnded: false });
+    return await this.#supervise({
+      child,
+      tree,
+      watchdog,
+      startedAt: realClock.now(),
+      hasEnded: false,
+    });
   }
 
   /**
@@ -164,7 +177,7 @@ export class SupervisedProgram implements Disposable {
       this.#splay = undefined;
       if (this.isStopping) return;
       if (reloadSignal === undefined) this.#stopTree(instance);
-      else void this.#send(instance, reloadSignal, false);
+      else void this.#reload(instance, reloadSignal);
     };
     if (splayMs < 1) apply();
     else this.#splay = realClock.after(new SystemRandom().int(Math.floor(splayMs)), apply);
@@ -243,6 +256,21 @@ export class SupervisedProgram implements Disposable {
       else if (!isBroadcast || (await hasLeftProcessGroup(pid)))
         await this.#send(instance, signal, isFinal);
     };
+  }
+
+  /** The default action of most signals would end a program that has only just started. */
+  async #reload(instance: Instance, signal: NodeJS.Signals): Promise<void> {
+    if (instance.isReloadDue) return;
+    instance.isReloadDue = true;
+    const isEarly = (): boolean => realClock.now() - instance.startedAt < HANDLER_WAIT_MS;
+    while (
+      !instance.hasEnded &&
+      isEarly() &&
+      (await instance.tree.lacksHandler(constants.signals[signal]))
+    )
+      await sleepUnlessAborted(realClock, HANDLER_POLL_MS);
+    instance.isReloadDue = false;
+    if (!instance.hasEnded) await this.#send(instance, signal, false);
   }
 
   async #send(

@@ -3,7 +3,7 @@ import { ConsumerReporter } from "../../api/mirror/index.ts";
 import { realClock } from "../../lib/platform/index.ts";
 import { TemplateError } from "../../lib/template/errors.ts";
 import type { Template } from "../../lib/template/syntax.ts";
-import { getErrorMessage, wrapError } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError, wrapError } from "../../lib/util/errors.ts";
 import type { AdvisingClient } from "../advising-client.ts";
 import type { Terminal } from "../command.ts";
 import { escapeToSingleLine } from "../escape.ts";
@@ -15,6 +15,7 @@ import type { ToolProgram } from "../tool-config/tool-program.ts";
 import { checkReadable } from "./inputs/check-readable.ts";
 import type { Rendering } from "./inputs/rendering.ts";
 import { parseTemplateOptions, type TemplateOptions, type TemplateSpec } from "./options.ts";
+import { type RenderedFile, replaceFiles } from "./publish.ts";
 import { type LogLevel, TemplateRunner } from "./runner.ts";
 import { loadTemplate, renderTemplate } from "./source.ts";
 
@@ -39,20 +40,7 @@ export async function prepareTemplateJob(
   for (const specs of options.groups) groups.push(await loadGroup(specs));
   return {
     words: options.program?.words ?? [],
-    check(client, signal) {
-      const templates = groups.flatMap((group) => [...group.values()]);
-      const context = { env: options.env, timeMs: realClock.wall() };
-      const render = (rendering: Rendering): void => {
-        for (const template of templates) renderTemplate(template, rendering, context);
-      };
-      const texts = templates.map(({ text }) => text);
-      return checkReadable(
-        { client, allowsIncomplete: options.allowsIncomplete },
-        texts,
-        render,
-        signal,
-      );
-    },
+    check: (client, signal) => checkTemplates({ options, groups, terminal }, client, signal),
     run: (client, program) => runTemplates({ options, groups, terminal }, client, program),
   };
 }
@@ -68,6 +56,31 @@ async function loadGroup(
     throw wrapError("config", "Failed to load the templates", error);
   }
   return templates;
+}
+
+/** Renders and checks the files without replacing them. Rejects with `KvorumError`. */
+async function checkTemplates(
+  { options, groups }: LoadedTemplates,
+  client: AdvisingClient,
+  signal: AbortSignal,
+): Promise<void> {
+  const { env, allowsIncomplete } = options;
+  const context = { env, timeMs: realClock.wall() };
+  let rendered: readonly (readonly RenderedFile[])[] = [];
+  const render = (rendering: Rendering): void => {
+    rendered = groups.map((group) =>
+      [...group].map(([spec, template]) => {
+        return { spec, template, content: renderTemplate(template, rendering, context) };
+      }),
+    );
+  };
+  const texts = groups.flatMap((group) => [...group.values()].map(({ text }) => text));
+  await checkReadable({ client, allowsIncomplete }, texts, render, signal);
+  for (const files of rendered) {
+    const publishing = { options, env, signal, onReplaced: (): void => undefined };
+    const problem = await replaceFiles(files, publishing, { isDryRun: true });
+    if (problem !== undefined) throw new KvorumError("config", problem.Message);
+  }
 }
 
 async function runTemplates(

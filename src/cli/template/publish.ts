@@ -34,11 +34,12 @@ interface PublishContext extends HookContext {
 
 /**
  * Replaces the files that have changed, but only once all of them have passed the check. Returns
- * why it has failed, or `undefined`.
+ * why it has failed, or `undefined`. With `isDryRun`, it stops after the check.
  */
 export async function replaceFiles(
   files: readonly RenderedFile[],
   context: PublishContext,
+  { isDryRun = false } = {},
 ): Promise<ConsumerProblem | undefined> {
   const { allowsEmpty } = context.options;
   const changes = new Map<TemplateSpec, StagedFile>();
@@ -56,6 +57,7 @@ export async function replaceFiles(
     }
     const rejection = await checkChanges(files, changes, context);
     if (rejection !== undefined) return { Cause: "check", Message: rejection };
+    if (isDryRun) return undefined;
     for (const { destination, command } of changes.keys())
       if (command !== undefined) await writeStateFile(getMarkPath(destination), []);
     for (const [{ destination }, staged] of changes) {

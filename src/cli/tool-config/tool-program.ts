@@ -25,6 +25,7 @@ interface ToolProgramOptions {
 /** A supervised program whose signals come from settings. It handles them even if it never runs. */
 export class ToolProgram extends SupervisedProgram {
   readonly #actsAsTool: boolean;
+  readonly #log: (message: string) => void;
   #isReloading = false;
   #wasKilled = false;
 
@@ -57,6 +58,7 @@ export class ToolProgram extends SupervisedProgram {
       log,
     });
     this.#actsAsTool = actsAsTool;
+    this.#log = log;
   }
 
   /** Whether only a reload has stopped the program, so that new settings should start it again. */
@@ -83,6 +85,8 @@ export class ToolProgram extends SupervisedProgram {
   override async runOnce(env: Environment): Promise<ProgramExit> {
     const exit = await super.runOnce(env);
     if (!this.#actsAsTool || exit.isRestartDue) return exit;
+    if (exit.kind === "failed" && exit.wasKilled && !this.stopped.aborted)
+      this.#log(`The program has ended (${exit.reason})`);
     // Both tools end with their program, even if a change has just made it fail.
     this.stop();
     if (exit.kind === "not-started") return { ...exit, exitCode: TOOL_EXIT_CODES.failure };

@@ -106,6 +106,8 @@ export interface RolloutVerdict {
   /** Whether every consumer uses the change. */
   readonly isDone: boolean;
   readonly doneCount: number;
+  /** Whether a key has been written again since the first call, so that its value is gone. */
+  readonly isSuperseded: boolean;
   /** The consumers that will not get the change unless something is repaired. */
   readonly failed: readonly ListedConsumer[];
   readonly pending: readonly ListedConsumer[];
@@ -123,6 +125,7 @@ export function judgeRollout(
   const failed: ListedConsumer[] = [];
   const pending: ListedConsumer[] = [];
   let doneCount = 0;
+  let isSuperseded = false;
   for (const consumer of Consumers) {
     const { State, Problem, Inputs } = consumer;
     const inputs = Inputs.filter((input) => subjects.some((it) => doSubjectsOverlap(it, input)));
@@ -132,6 +135,7 @@ export function judgeRollout(
         const key = `${input.Kind} ${input.Name}`;
         const target = targets.get(key) ?? input.Stored;
         targets.set(key, target);
+        isSuperseded ||= input.Kind === "key" && input.Stored !== target;
         return [target, input.Stored].some((version) => isVersionCurrent(input[field], version));
       });
     const isUnproved = State === "waiting" || State === "starting" || State === "trial";
@@ -145,5 +149,5 @@ export function judgeRollout(
     else pending.push(consumer);
   }
   const isDone = IsComplete && failed.length === 0 && pending.length === 0;
-  return { isDone, doneCount, failed, pending };
+  return { isDone, doneCount, isSuperseded, failed, pending };
 }

@@ -6,6 +6,7 @@ import {
   type ConsumerSubject,
   doSubjectsOverlap,
   type ListedConsumer,
+  UNKNOWN_VERSION,
 } from "../../lib/util/consumers.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import { mayReadSubject } from "../../model/acl/index.ts";
@@ -34,14 +35,19 @@ export function describeConsumer(
   consumer: TrackedConsumer,
   readVersion: VersionReader,
 ): ListedConsumer {
-  const { Kind, Name, Instance, Inputs, Problem } = consumer.report;
+  const { Kind, Name, Instance, Inputs, Problem, Rollout } = consumer.report;
+  // A program that has gone silent in its turn may never have run with the change.
+  const isUnverified = consumer.isSilent && Rollout?.HasTurn === true;
   return {
     Kind,
     Name,
     Node: consumer.node,
     Instance,
     State: getConsumerState(consumer, readVersion),
-    Inputs: Inputs.map((input) => ({ ...input, Stored: readVersion(input) })),
+    Inputs: Inputs.map((input) => {
+      const InUse = isUnverified ? UNKNOWN_VERSION : input.InUse;
+      return { ...input, InUse, Stored: readVersion(input) };
+    }),
     ...(Problem && { Problem }),
   };
 }

@@ -23,6 +23,7 @@ const COMMANDS: Readonly<Record<string, readonly (readonly [string, string?])[]>
   "kv put": [["app/a new"], ["-expires-after=1h app/a new"]],
   "kv restore": [["-yes -at=INDEX app/"]],
   "kv retain": [],
+  "kv retry": [],
   "kv undo": [["-yes app/a"]],
 };
 

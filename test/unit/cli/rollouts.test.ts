@@ -132,6 +132,27 @@ describe("a rollout of settings [slow]", () => {
     assert.doesNotMatch(String(await listProblems()), /boot/);
   });
 
+  it("undoes a change with which the program exits with 0", async (t) => {
+    await run('kv put zero {"a":1}');
+    const options = ["-from=zero", "-wait=0s", "-trial=500ms"];
+    const words = ["--", "sh", "-c", '[ "$A" = 2 ] || exec sleep 600'];
+    const command = startCommand(t, ["env", ...options, ...words], getEnv());
+    await waitUntilCurrent("zero", 1);
+    assert.match((await run('kv put -wait zero {"a":2}')).err, /exit status 0/);
+    assert.equal(command.code, undefined);
+  });
+
+  it("fails a wait whose change is replaced during its trial", async (t) => {
+    await run('kv put twice {"a":1}');
+    start(t, "twice", ROOT, ["-trial=1m"]);
+    await until("the program starts", async () => (await list("key=twice")).length === 1);
+    const writer = startCommand(t, ["kv", "put", "-wait", "twice", '{"a":2}'], getEnv());
+    await until("the writer waits", () => writer.output.includes("Waiting"));
+    await run('kv put twice {"a":1}');
+    await until("the wait ends", () => writer.code !== undefined);
+    assert.deepEqual([writer.code, /later write has replaced/.test(writer.output)], [1, true]);
+  });
+
   it("reports a token that is deleted while its program runs", async (t) => {
     await run('kv put revoked {"a":1}');
     const { AccessorID, SecretID } = await createReader("revoked");

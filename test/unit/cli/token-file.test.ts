@@ -23,8 +23,12 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   env: "-from=optional:app -- sleep 600",
   events: "-follow",
   exec: "true",
+  "kv apply": "-wait -yes -document applied DIRECTORY/settings.json",
+  "kv put": "-wait app/a 1",
+  "kv retry": "-wait app/",
   "kv watch": "app/",
   lock: "job true",
+  maint: "-disable -wait",
   template: "-dry -template=DIRECTORY/template",
   watch: "-type=key -key=app true",
 };
@@ -38,6 +42,7 @@ describe("a command with a token file [slow]", () => {
   before(() => {
     directory = createTempDirectory("token-file");
     file = join(directory, "token");
+    writeFileSync(join(directory, "settings.json"), "{}");
     writeFileSync(join(directory, "template"), "{{ len nodes }}");
   });
   after(() => removeDirectory(directory));

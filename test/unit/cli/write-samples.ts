@@ -95,6 +95,7 @@ export const SAMPLES: Readonly<Record<string, readonly Sample[]>> = {
   "kv put": ["app/a 3", "-cas -modify-index 1 app/a 3", "-acquire -session id app/a"],
   "kv restore": ["-yes -at 1 app/"],
   "kv retain": ["app/", "-off app/"],
+  "kv retry": ["app/"],
   "kv undo": ["-yes app/"],
   leave: [""],
   lock: ["app/lock true"],

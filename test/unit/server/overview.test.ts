@@ -10,6 +10,7 @@ import {
 import type { Authorizer } from "../../../src/model/acl/index.ts";
 import type { ClusterOverview, ClusterProblem } from "../../../src/model/index.ts";
 import { filterLeaderProblems } from "../../../src/server/access/leader-problems.ts";
+import { ConsumerService } from "../../../src/server/consumers/service.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { MAX_PROBLEM_EFFECTS } from "../../../src/server/limits.ts";
 import { listSightings } from "../../../src/server/notify/sightings.ts";
@@ -73,6 +74,7 @@ describe("the overview of a cluster without the orchestrator", () => {
       access: { settings: { enabled: false } },
       platform: { clock: realClock, jobs: new JobSupervisor(realClock) },
       backupFailures: new Map(),
+      consumers: new ConsumerService(),
       verifier: {},
       leadership: { view: {} },
       replication: { peerStats: [], getHealth: () => ({ isStalled: false, followers: {} }) },
@@ -123,6 +125,7 @@ function createLeaderContext(state: object): ServerContext {
   return {
     platform: { clock: realClock, jobs: new JobSupervisor(realClock) },
     backupFailures: new Map(),
+    consumers: new ConsumerService(),
     verifier: {},
     settings: {},
     leadership: { view: {} },

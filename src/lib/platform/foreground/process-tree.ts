@@ -18,6 +18,8 @@ interface RunningProcess {
   readonly start: string;
   /** Has bit N - 1 set if signal N is ignored. Covers signals up to 31, and is 0 if unknown. */
   readonly ignoredSignals: number;
+  /** The same for the signals that it catches or blocks, or `undefined` if unknown. */
+  readonly handledSignals?: number;
 }
 
 /** Identifies a tree to another process. */
@@ -73,6 +75,15 @@ export class ProcessTree {
     for (const { pid, group, ignoredSignals } of this.#findMembers(running))
       if (group === ownGroup && (ignoredSignals & (1 << (signal - 1))) === 0)
         this.#notified.add(pid);
+  }
+
+  /** Reports whether it is known that no member is prepared for a signal of up to 31. */
+  async lacksHandler(signal: number): Promise<boolean> {
+    const bit = 1 << (signal - 1);
+    return this.#findMembers(await listRunning()).every(
+      ({ handledSignals, ignoredSignals }) =>
+        handledSignals !== undefined && ((handledSignals | ignoredSignals) & bit) === 0,
+    );
   }
 
   /** Lists the members that a signal to this process's group would reach. */
@@ -152,6 +163,7 @@ function readProcess(pid: number): RunningProcess | undefined {
   // The command name, in parentheses, can contain any character.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const { 0: state, 1: parent, 2: group, 3: session, 19: start = "", 30: ignored } = fields;
+  const { 29: blocked, 31: caught } = fields;
   if (text === "" || state === "Z") return undefined;
   return {
     pid,
@@ -160,6 +172,7 @@ function readProcess(pid: number): RunningProcess | undefined {
     session: Number(session),
     start,
     ignoredSignals: Number(ignored),
+    handledSignals: Number(blocked) | Number(caught),
   };
 }
 

@@ -143,8 +143,10 @@ const WITHOUT_OBJECT = [
   "PUT /v1/acl/bootstrap",
 ];
 
-/** The writing methods of these routes carry a question or the data of an audited stream. */
+/** The writing methods of these routes carry a question, a heartbeat, or an audited stream's data. */
 const NOT_AUDITED = [
+  "PUT /v1/consumer/*id",
+  "DELETE /v1/consumer/*id",
   "POST /v1/workload/stream/*operation",
   "POST /v1/internal/acl/authorize",
   "POST /v1/internal/acl/explain",

@@ -18,10 +18,11 @@ const access: AgentAclService = {
   setToken: async () => assert.fail("an unauthorized client set a token"),
 };
 /**
- * Routes that the agent does not authorize, because they reveal nothing but the version or because
- * the servers authorize them.
+ * Routes that the agent does not authorize, because they reveal nothing but the version or the
+ * caller's own permissions, or because the servers authorize them.
  */
 const OPEN = new Set([
+  "GET /v1/agent/catalog-access",
   "GET /v1/agent/journal",
   "GET /v1/agent/version",
   "GET /v1/agent/connect/ca/roots",

@@ -12,12 +12,18 @@ for name in INT TERM; do trap "echo $name >> @DIR/events; exit 3" $name; done
 echo "start $1" >> @DIR/events
 while :; do sleep 0.05; done`;
 
-function start(t: TestContext, tool: string, config: string, preparation = ":") {
+function start(
+  t: TestContext,
+  tool: string,
+  config: string,
+  preparation = ":",
+  ...options: string[]
+) {
   let program: RunningProgram | undefined;
   t.after(() => program?.terminate());
   const site = new ToolSite(t, config);
   site.save("recorder", RECORDER);
-  const args = site.listArguments(tool);
+  const args = site.listArguments(tool, ...options);
   program = new RunningProgram({
     command: "/bin/sh",
     args: ["-c", `${preparation}; exec "$@"`, "sh", PROGRAM, ...args],
@@ -76,6 +82,31 @@ describe("the signals of consul-template and envconsul [slow]", () => {
     program.signal("SIGTERM");
     await program.exited;
     assert.equal(site.read("events"), "start 1\nUSR1\nTERM\n");
+  });
+
+  it("holds the reload signal until the program has a handler for it", async (t) => {
+    await writeKeys({ early: "1" });
+    const template = 'template { contents = "{{ key `early` }}" destination = "@DIR/out" }';
+    const wait = "echo > @DIR/began; until [ -e @DIR/go ]; do sleep 0.05; done";
+    const exec = `exec { command = "${wait}; exec sh @DIR/recorder 1" reload_signal = "SIGUSR1" }`;
+    const { site } = start(t, "template", `${template}\n${exec}`);
+    await site.waitFor("\n", "began");
+    await writeKeys({ early: "2" });
+    await site.waitFor("2");
+    site.save("go", "");
+    await until("the program reloads", () => site.read("events")?.includes("USR1"));
+  });
+
+  it("keeps the program if the check rejects the files of a reload", async (t) => {
+    const formatConfig = (text: string) =>
+      `template { contents = "${text}" destination = "@DIR/out" }\nexec { command = "sh @DIR/recorder 1" }`;
+    const check = '-check=grep -q good "$KVORUM_FILE"';
+    const { site, program } = start(t, "template", formatConfig("good"), ":", check);
+    await site.waitFor("start 1\n", "events");
+    site.save("conf", formatConfig("bad"));
+    program.signal("SIGHUP");
+    await until("the reload fails", () => /Failed to reload.*check/.test(program.log()));
+    assert.deepEqual([site.read(), site.read("events")], ["good", "start 1\n"]);
   });
 
   it("lets the kill signal through, although a background job starts with it ignored", async (t) => {

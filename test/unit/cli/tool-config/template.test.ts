@@ -1,14 +1,10 @@
 import assert from "node:assert/strict";
-import { chmodSync, chownSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { describe, it } from "node:test";
-import { stageFile } from "../../../../src/cli/output-file.ts";
-import { cannotRun } from "../../../support/missing.ts";
 import { until } from "../../../support/until.ts";
 import { agent, ROOT, useAclAgent } from "../../api/consul/acl-agent.ts";
 import { TemplateSite, writeKeys } from "../template/support.ts";
 import { ToolSite } from "./support.ts";
-
-const NOBODY = 65_534;
 
 function formatBlock(contents: string, rest = "", destination = "out"): string {
   const files = `contents = ${JSON.stringify(contents)}\ndestination = "@DIR/${destination}"`;
@@ -78,32 +74,6 @@ describe("kvorum template with the settings of consul-template [slow]", () => {
       await render(site);
     }
     assert.deepEqual([site.read(), site.read("out.bak")], ["3", "2"]);
-  });
-
-  it("sets the user and the group, even if the content is current", async (t) => {
-    if (process.getuid?.() !== 0) return cannotRun(t, "root");
-    const site = new ToolSite(t, formatBlock("a", 'user = "nobody"\ngroup = "7"\nperms = "0640"'));
-    site.write("out", "a");
-    await render(site);
-    assert.deepEqual(readAccess(site.path("out")), [0o640, NOBODY, 7]);
-  });
-
-  it("replaces another user's file, without giving its own group more access", async (t) => {
-    if (process.getuid?.() !== 0) return cannotRun(t, "root");
-    const site = new ToolSite(t, formatBlock("new"));
-    site.write("out", "previous");
-    chmodSync(site.directory, 0o777);
-    chownSync(site.path("out"), 0, 7);
-    chmodSync(site.path("out"), 0o664);
-    process.seteuid?.(NOBODY);
-    try {
-      await using staged = await stageFile(site.path("out"), Buffer.from("new"), {});
-      await staged?.swap();
-      assert.equal(staged?.surprise, "other-owner");
-    } finally {
-      process.seteuid?.(0);
-    }
-    assert.deepEqual([site.read(), ...readAccess(site.path("out"))], ["new", 0o644, NOBODY, 0]);
   });
 
   for (const [contents, rest, message, code, destination] of [

@@ -126,7 +126,7 @@ describe("compared settings", () => {
   });
 
   it("omit a setting that has no effect without another", async () => {
-    const values = describeValues(await load({ acl: { default_policy: "deny" } }));
+    const values = describeValues(await load({ acl: { enabled: false, default_policy: "deny" } }));
     assert.equal(values["acl.enabled"], "false");
     assert.ok(!("acl.default_policy" in values) && !("encrypt_verify_incoming" in values));
   });

@@ -83,7 +83,7 @@ export class SignalRelay implements Disposable {
 
   /** Waits until each signal that has been sent so far is delivered. */
   async settle(): Promise<void> {
-    await this.#witness?.sync();
+    await this.#witness?.catchUp();
     while (this.#pendingCount > 0) await this.#deliveries;
   }
 

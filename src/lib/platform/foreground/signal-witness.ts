@@ -48,7 +48,7 @@ export class SignalWitness implements Disposable {
   }
 
   /** Waits until the witness is ready, and has reported each signal that it has received. */
-  async sync(): Promise<void> {
+  async catchUp(): Promise<void> {
     if (this.#hasEnded) return;
     await new Promise<void>((resolve) => {
       const timeout = setTimeout(resolve, ANSWER_TIMEOUT_MS);
@@ -66,7 +66,7 @@ export class SignalWitness implements Disposable {
    */
   async isBroadcast(signal: number, receivedAt: number): Promise<boolean> {
     await sleep(Math.max(0, receivedAt + BROADCAST_SPREAD_MS - realClock.now()));
-    await this.sync();
+    await this.catchUp();
     const report = this.#reports.get(signal);
     if (report === undefined) return false;
     // The shell reports signals that arrive in quick succession only once.

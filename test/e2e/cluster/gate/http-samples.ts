@@ -22,6 +22,7 @@ export const OPEN_ROUTES: ReadonlySet<string> = new Set([
   "OPTIONS /v1/query/*query",
   "* /v1/query/*query",
   "POST /v1/internal/acl/authorize", // This route returns only the caller's own permissions.
+  "DELETE /v1/consumer/*id", // The secret ID is the credential.
   // These routes return constant responses, because Kvorum has no service mesh.
   ...meshRoutes.map(({ method, path }) => `${method} ${path}`),
 ]);
@@ -34,14 +35,23 @@ export const OTHER_DENIALS: readonly (readonly [route: RegExp, answer: RegExp])[
   [/\/operator\/keyring$/, /^500 .*denied/],
   [/\/txn$/, /^409 .*Permission denied/],
   [/\/node-services\//, /^200 \{"Node":null,"Services":null\}$/],
+  [/\/consumers$/, /^200 \{"Consumers":\[\],/],
   [/\/ui\/node\//, /^404$/],
   [/\/ui\/list\//, /^200 \{"Total":0,/],
   [/\/changes\//, /^200 event: reset\n.*\n.*\n\nevent: synced/],
-  [/\/changes\/access$/, /^200 \{"MissingPermission":/],
+  [/\/(changes\/access|catalog-access)$/, /^200 \{"MissingPermission":/],
   [/\/watch$/, /"Status":403/],
 ];
 
+const CONSUMER_REPORT = {
+  Kind: "env",
+  Name: "web",
+  Instance: "1",
+  Inputs: [{ Kind: "key", Name: "web", InUse: 0, Seen: 0 }],
+};
+
 const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
+  [/\/consumer\//, { Sequence: 1, Report: CONSUMER_REPORT }],
   [/workload\/run-state/, { serviceIds: ["web"], action: "stop" }],
   [/workload\/streams/, { taskId: "web", action: { kind: "attach", stdin: false } }],
   [/workload\/stream\//, { key: "web" }],
@@ -82,7 +92,7 @@ export function buildSampleRequest(
   const name = (placeholder: string): string => {
     if (path.startsWith("/v1/agent/token/")) return "default";
     if (path.startsWith("/v1/config/")) return "service-defaults/web";
-    return path.startsWith("/v1/acl/") && placeholder === "id"
+    return /^\/v1\/(acl|consumer)\//.test(path) && placeholder === "id"
       ? randomUUID()
       : (names[placeholder] ?? "web");
   };

@@ -26,7 +26,7 @@ describe("completion", () => {
     assert.deepEqual(await complete("kvorum "), Object.keys(COMMANDS).sort());
     assert.deepEqual(await complete("kvorum k"), ["keygen", "keyring", "kubeconfig", "kv"]);
     const kvCommands =
-      "apply delete export get history import layers purge-history put restore retain undo watch watchers";
+      "apply delete export get history import layers purge-history put restore retain retry undo watch watchers";
     assert.deepEqual(await complete("kvorum kv "), kvCommands.split(" "));
     assert.deepEqual(await complete("kvorum operator raft list"), ["list-peers"]);
   });

@@ -45,10 +45,10 @@ const CAUSES: Readonly<Record<ConsumerProblem["Cause"], string>> = {
   denied: "Its token is denied, deleted or expired",
 };
 
-/** Resolves with the command's exit code. */
+/** Waits until the subjects' consumers have the change, and resolves with the exit code. */
 type RolloutWait = (subjects: readonly ConsumerSubject[]) => Promise<number>;
 
-/** Call it before the write. It rejects if the wait could not work, so that nothing is written. */
+/** Prepares `-wait`. Call it before the write, because it rejects if it cannot list consumers. */
 export async function prepareRolloutWait(
   client: Client,
   context: CommandContext,

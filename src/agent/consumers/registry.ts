@@ -149,7 +149,7 @@ export class ConsumerRegistry implements Disposable {
       throw new BadRequestError(`An agent can have at most ${MAX_CONSUMERS_PER_AGENT} consumers`);
   }
 
-  /** Keeps a program that fails again and again from filling the list. */
+  /** Removes a program's earlier final reports, so that a crash loop cannot fill the list. */
   #removeEnded({ Kind, Name }: ConsumerReport): void {
     for (const [id, { report }] of this.#consumers)
       if (report.HasEnded && report.Kind === Kind && report.Name === Name) this.remove(id);
@@ -180,7 +180,7 @@ export class ConsumerRegistry implements Disposable {
       pauseMs: () => this.#pauseMs,
       failed: (error) => logger.warn("Failed to report the consumers", { error }),
     });
-    // Each call would postpone the run.
+    // `next` restarts its timer, so calling it for every change would postpone the report.
     if (!this.#isReportDue) this.#task.next(REPORT_DELAY_MS);
     this.#isReportDue = true;
     this.#cancelPoll?.();

@@ -102,7 +102,7 @@ export class WatchReport implements Disposable {
         Kind: "watch",
         Name: shorten(getHandlerName(watch.handler)),
         Instance: `${watch.plan.type} watch`,
-        // A writer must not take the failure of an earlier version for that of its own change.
+        // Report the version that failed, so that `-wait` does not blame a later write.
         Inputs: [{ ...input, InUse: inUse, Seen: rejected ?? seen }],
         Problem: this.#denial ?? (rejected === undefined ? undefined : HANDLER_FAILURE),
       });

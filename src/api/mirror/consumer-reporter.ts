@@ -119,7 +119,7 @@ export class ConsumerReporter implements AsyncDisposable {
 
   async #run(): Promise<void> {
     const { signal } = this.#stop;
-    // A command that ends at once then sends nothing.
+    // Delay the first report, so that a short-lived command sends none.
     await sleepUnlessAborted(MIN_PAUSE_MS, signal);
     while (!signal.aborted) {
       this.#changed = new AbortController();

@@ -49,7 +49,7 @@ interface KeyViewOptions extends Pick<MirrorOptions, "datacenter" | "stale" | "s
   readonly previous?: KeySnapshot | undefined;
   /** Returns the keys that ACLs must not hide, in place of those of the last snapshot. */
   readonly getKnownKeys?: () => readonly string[];
-  /** If set, ACLs must hide no part of a folder. The error ends with this way to accept that. */
+  /** If set, a folder that ACLs partly hide is an error, and this text is the error's remedy. */
   readonly incompleteRemedy?: string | undefined;
   /** Runs after each new snapshot, and when an error ends. */
   readonly onChange?: () => void;

@@ -64,7 +64,7 @@ export function parseSources(
   const prefixes = [...settings.listBlocks("prefix"), ...listPrefixOptions(flags)];
   const services = [...settings.listBlocks("service"), ...listServiceOptions(flags)];
   const all = [...prefixes.map((block) => parsePrefix(block, env)), ...services.map(parseService)];
-  // Of the blocks that read the same, envconsul applies only the last.
+  // If several blocks have the same query, envconsul applies only the last.
   return all.map((source) => all.findLast(({ subject }) => subject === source.subject) ?? source);
 }
 

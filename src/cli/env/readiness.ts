@@ -86,7 +86,7 @@ async function probeUrl(url: string, stop: AbortSignal): Promise<string | undefi
     await body?.cancel();
     return status < 400 ? undefined : `the URL of -ready has the status ${status}`;
   } catch (error) {
-    // The reason of a failed fetch is its cause.
+    // `fetch` puts the network error in `cause`.
     const reason = getErrorMessage((error instanceof Error && error.cause) || error);
     return `the URL of -ready does not respond: ${reason}`;
   }

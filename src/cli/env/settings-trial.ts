@@ -47,7 +47,7 @@ export interface TrialOptions extends TrialRules {
   readonly log: (message: string) => void;
   /** Receives the variables with which the program has passed its trial, or has exited with 0. */
   readonly onConfirmed: (variables: Variables) => void;
-  /** Runs whenever the status may have changed. */
+  /** Runs whenever the result of `getStatus` may have changed. */
   readonly onStatus: () => void;
 }
 
@@ -63,7 +63,7 @@ interface Start {
   readonly isRestart?: true;
   /** Set once the program has been told to exit. */
   ending?: Ending;
-  /** Set if it has not done so in time. */
+  /** Set if the program has not exited in time after `ending` was set. */
   isStuck?: boolean;
 }
 
@@ -152,7 +152,7 @@ export class SettingsTrial implements Disposable {
     }
   }
 
-  /** Sets the settings of the next start, and asks for a turn once they have stopped changing. */
+  /** Records new settings, and requests a turn to restart after a debounce of `waitMs`. */
   update(settings: ProgramSettings): void {
     const { clock, waitMs, maxWaitMs = MAX_WAIT_PERIODS * waitMs } = this.#options;
     const hasChanged = differ(this.#latest.variables, settings.variables);
@@ -316,7 +316,7 @@ export class SettingsTrial implements Disposable {
     return differ(settings.variables, this.#latest.variables);
   }
 
-  /** Updates the wish for a turn, and reports the status. Call it after every change of state. */
+  /** Recomputes whether to request a turn, and reports that. Call it after every state change. */
   #review(): void {
     const { turns, onConfirmed, onStatus } = this.#options;
     const start = this.#start;

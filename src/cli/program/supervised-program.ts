@@ -216,7 +216,8 @@ export class SupervisedProgram implements Disposable {
     const wasToldToExit = instance.stopping !== undefined;
     // The signal that has ended the program may be on its way to this process too.
     await this.#relay.settle();
-    // A program that exits may have started a daemon. A killed shell leaves its actual work behind.
+    // After a normal exit, leave the descendants running, because they may be daemons. After a
+    // fatal signal, stop them: the program may have been a wrapper script around the real server.
     const wasKilled = result.kind === "failed" && result.wasKilled;
     if (wasKilled || this.stopped.aborted) this.#stopTree(instance);
     await instance.stopping;
@@ -233,7 +234,8 @@ export class SupervisedProgram implements Disposable {
     const instance = this.#instance;
     if (handler !== undefined)
       return async (isBroadcast) => {
-        // The handler may call `stop`, which must not repeat a request to exit.
+        // The program has already received this signal with its process group. Record that, so
+        // that `stop` sends no second one if the handler calls it.
         if (isBroadcast && EXIT_REQUESTS.some(matches))
           await instance?.tree.recordGroupSignal(signal);
         handler();

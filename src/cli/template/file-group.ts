@@ -68,7 +68,7 @@ export class FileGroup {
     return [this.#versions.written, this.#versions.loaded];
   }
 
-  /** Records versions of the inputs that give the last rendering. */
+  /** Records input versions that produce the same files as the last rendering. */
   setVersions(versions: Versions): void {
     if (this.#files === undefined) return;
     this.#versions.rendered = versions;

@@ -26,7 +26,7 @@ interface RunnerContext {
   readonly onReady: () => void;
   /** Runs whenever files have been replaced after that. */
   readonly onChange: () => void;
-  /** Runs whenever the status may have changed. */
+  /** Runs whenever the reported versions or the reported problem may have changed. */
   readonly onStatus: () => void;
 }
 
@@ -53,7 +53,7 @@ export class TemplateRunner implements AsyncDisposable {
   /** Whether the last rendering has lacked an input, so that its outcome is open. */
   #isLoading = false;
   #isPublishing = false;
-  /** The versions that give the last rendering. */
+  /** The versions of the inputs from which the files were last rendered. */
   #rendered: Versions = [];
   /** The versions to which the reported problem applies, or else `#rendered`. */
   #seen: Versions = [];
@@ -144,7 +144,7 @@ export class TemplateRunner implements AsyncDisposable {
     if (isFatal) this.#outcome = "failed";
   }
 
-  /** Credits the last rendering with the newest versions, unless they have other data. */
+  /** Records the newest input versions as rendered, if their data has not changed. */
   #recordVersions(): void {
     if (this.#needsRendering) return;
     this.#rendered = this.#inputs.versions;
@@ -155,7 +155,7 @@ export class TemplateRunner implements AsyncDisposable {
   #updateStatus(): void {
     const failure = this.#groups.find((group) => group.failure !== undefined)?.failure;
     this.#problem = this.#renderingProblem ?? failure ?? this.#commandProblem;
-    // A writer must not take the failure of an earlier version for that of its own change.
+    // Report the version that failed, so that `-wait` does not blame a later write.
     const isOpen = this.#isLoading || this.#isPublishing || this.#groups.some((it) => it.isUntried);
     if (this.#problem === undefined || !isOpen || this.#seen.length === 0)
       this.#seen = this.#rendered;

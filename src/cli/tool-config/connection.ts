@@ -28,7 +28,8 @@ export function listConnectionVariables(
     HTTP_TOKEN_FILE: flags.string("token-file") || undefined,
   };
   const connection = { ...readConnection(settings, env), ...omitUndefined(options) };
-  // An inherited KVORUM_ variable would take precedence in a nested `kvorum`.
+  // KVORUM_ variables override CONSUL_ ones, so replace any inherited ones too. Otherwise, a child
+  // that runs `kvorum` would reach another agent.
   const shadowing = Object.entries(addPrefix("KVORUM_", connection)).filter(([name]) => env[name]);
   const vault = Object.entries<Setting>(SETTINGS).flatMap(([path, { variable }]) => {
     const value = settings.get(path as SettingPath);

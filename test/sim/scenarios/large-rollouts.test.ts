@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import type { ConsumerList } from "../../../src/lib/util/consumers.ts";
 import { MAX_CONSUMERS_PER_AGENT } from "../../../src/model/index.ts";
+import { waitForWarmUp } from "./consumer-warm-up.ts";
 import { runScenario } from "./scenario.ts";
 
 const CONSUMERS = 1_000;
@@ -44,8 +45,7 @@ it("1,000 consumers take a good change in growing batches, and one takes a bad o
       const describeCost = ({ atMs }: { readonly atMs: number }): string =>
         `${Math.round((scheduler.now - atMs) / 1_000)} s and ${reports.callCount()} reports`;
       await publish("good");
-      // The first leader waits for consumers too.
-      await scheduler.sleep(30_000);
+      await waitForWarmUp(world);
       await fleet.start();
 
       fleet.onRestart = () => {
@@ -70,6 +70,7 @@ it("1,000 consumers take a good change in growing batches, and one takes a bad o
       await waitUntil(() => fleet.findUnsettled() === undefined);
       assert.equal(getAppliedIndex(), bad.index);
       t.diagnostic(`The bad change was undone after ${describeCost(bad)}`);
+      // No further instance may get the change during this period.
       await scheduler.sleep(5_000);
       assert.equal(fleet.rules.violation, undefined);
       assert.equal(fleet.rules.listFailures(fleet.stored).length, 1);

@@ -5,6 +5,7 @@ import type { Api } from "../world/api.ts";
 import type { Fleet } from "../world/rollouts/fleet.ts";
 import type { ReleaseKind } from "../world/rollouts/program.ts";
 import type { AgentWorld } from "../world/world.ts";
+import { waitForWarmUp } from "./consumer-warm-up.ts";
 import { expectWithin, runScenario } from "./scenario.ts";
 
 interface Rollout {
@@ -30,13 +31,14 @@ function runRollout(clients: number, script: (rollout: Rollout) => Promise<void>
     };
     await publish("good");
     await fleet.start();
-    await world.scheduler.sleep(30_000);
+    await waitForWarmUp(world);
+    await waitUntilSettled({ world, fleet });
     await script({ world, api, server, fleet, token, publish });
     assert.equal(fleet.rules.violation, undefined);
   });
 }
 
-function waitUntilSettled({ world, fleet }: Rollout): Promise<void> {
+function waitUntilSettled({ world, fleet }: Pick<Rollout, "world" | "fleet">): Promise<void> {
   return expectWithin(world, 120_000, () => fleet.findUnsettled() === undefined);
 }
 
@@ -47,6 +49,7 @@ describe("a rollout [slow]", () => {
       using _cut = world.partition([server], world.agents);
       server.start();
       await expectWithin(world, 30_000, () => world.leader() !== undefined);
+      // The list must stay incomplete for as long as the client is cut off during the warm-up.
       await world.scheduler.sleep(5_000);
       const listed = await server.http("GET", `/v1/consumers?key=${fleet.key}`);
       assert.equal(listed.json<{ IsComplete: boolean }>().IsComplete, false);
@@ -58,6 +61,7 @@ describe("a rollout [slow]", () => {
       await publish("crash");
       await waitUntilSettled(rollout);
       await api.delete(`kv/${fleet.key}`);
+      // The rules fail if another instance restarts during this period.
       await world.scheduler.sleep(30_000);
     }));
 
@@ -70,6 +74,7 @@ describe("a rollout [slow]", () => {
         `acl/token/${await api.withToken(token).get("acl/token/self", "AccessorID")}`,
       );
       server.restart();
+      // The rules fail if another instance restarts during this period.
       await world.scheduler.sleep(30_000);
     }));
 });

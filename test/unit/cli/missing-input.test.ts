@@ -25,7 +25,7 @@ describe("the CLI [slow]", () => {
     return directory;
   }
 
-  it("refuses a blank file or standard input in place of rules, a secret or a key", async () => {
+  it("refuses rules, a secret or a key if their file or standard input is blank", async () => {
     const { ID } = await json("PUT acl/policy", { Name: "deny", Rules: RULES });
     const blank = join(writeFiles({ blank: "\r\n" }), "blank");
     for (const command of [

@@ -127,7 +127,7 @@ export class WatchStateMachine {
     return [{ kind: "remember", seen: this.#seen }, run];
   }
 
-  /** A result that needs no run shares the outcome of the previous one. */
+  /** Records a result's version. If the handler is skipped, its last success or failure applies. */
   #recordVersion(seen: number | undefined, needsRun: boolean): void {
     const outcome = this.#undelivered === undefined ? { inUse: seen } : { rejected: seen };
     this.#versions = { ...this.#versions, seen, ...(!needsRun && outcome) };

@@ -104,7 +104,7 @@ export class TemplateInputs implements AsyncDisposable {
     this.#subjects = new Map(entries);
   }
 
-  /** Returns a mask for the values that a template can make a part of a name. */
+  /** Returns a function that redacts values, since templates can build key names from them. */
   #createMask({ queries, keyUsages }: Rendering, templates: readonly string[]): Mask {
     const known = [...this.#keySources.values()].map((source) => source.listNamesAndValues());
     const names = [

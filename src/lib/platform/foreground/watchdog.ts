@@ -25,7 +25,7 @@ interface WatchdogOptions {
   readonly main: string;
   readonly tree: ProcessTree;
   readonly killSignal: NodeJS.Signals;
-  /** The signals to survive, because systemd sends them to every process of a unit. */
+  /** Signals that the watchdog ignores, because systemd sends them to every process of a unit. */
   readonly ignoredSignals: readonly number[];
   readonly onError: (error: Error) => void;
 }

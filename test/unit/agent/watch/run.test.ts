@@ -85,7 +85,7 @@ describe("a watch whose handler fails", () => {
     assert.deepEqual(watch.listPauses(), [1_000]);
   });
 
-  it("does not run it again for an event", async (t) => {
+  it("does not retry the failed handler of an event watch", async (t) => {
     const watch = await startWatch(t, "event");
     watch.isBroken = true;
     await watch.answer("second");

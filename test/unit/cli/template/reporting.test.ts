@@ -47,7 +47,7 @@ describe("the reports of kvorum template", () => {
     await waitForConsumer("key=slow", "current");
   });
 
-  it("uses a change that alters no file at once, despite a quiet period", async (t) => {
+  it("reports a version as in use without waiting, if it changes no file", async (t) => {
     await writeKeys({ "same/key": "a", "same/tree/a": "1" });
     const site = new TemplateSite(t, '{{ len (key "same/key") }} {{ len (tree "same/tree/") }}');
     site.start("-wait=1h");

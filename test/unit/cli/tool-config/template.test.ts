@@ -100,7 +100,7 @@ describe("kvorum template with the settings of consul-template [slow]", () => {
     await until("the command exits", () => command.code === 14);
   });
 
-  it("gives commands the address and the token of the options and the settings", async (t) => {
+  it("passes the configured agent address and token to a reload command", async (t) => {
     const record = "echo $CONSUL_HTTP_ADDR $CONSUL_HTTP_TOKEN $A $DIR > @DIR/seen";
     const exec = `exec { command = ["sh", "-c", "${record}"] env { pristine = true custom = ["A=1"] } }`;
     const site = new ToolSite(t, `${formatBlock("a", exec)}consul { token = "${ROOT}" }`);
